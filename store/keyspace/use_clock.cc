@@ -15,8 +15,7 @@ constexpr size_t kMostBends = 4096;
 void UseClock::TellTime(Micros now) {
   if (!next_second_at_) {
     next_second_at_ = now + kUsPerSecond;
-    AddTick();
-    first_tick_ = now_.tick;
+    Restart();
   }
   if (now < *next_second_at_) return;
   const Micros seconds = (now - *next_second_at_) / kUsPerSecond + 1;

@@ -23,6 +23,11 @@ class UseClock {
   // `now` must not go back. Keys that were used before the first call are older than all others.
   void TellTime(Micros now);
   void AddTick();
+  // From now on, earlier ticks are not IsSinceStart.
+  void Restart() {
+    AddTick();
+    first_tick_ = now_.tick;
+  }
   [[nodiscard]] bool has_started() const { return next_second_at_.has_value(); }
   [[nodiscard]] bool IsSinceStart(uint64_t tick) const {
     return has_started() && tick >= first_tick_;

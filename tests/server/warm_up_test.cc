@@ -123,6 +123,22 @@ TEST_F(WarmCache, AnotherMemberContinuesWhenTheLeaderDies) {
             20 * kCounters);
 }
 
+TEST_F(WarmCache, AMemberThatCatchesUpFromTheLogCopiesTheAges) {
+  Begin("allkeys-lru");
+  const uint64_t leader = world().ElectLeader();
+  const uint64_t absent = leader % 3 + 1;
+  Store("read", 1);
+  world().Cut({NodeId(absent)});
+  cluster().Ask(leader, "SET written v");
+  world().Advance(20'000'000);
+  cluster().Ask(leader, "GET read1");
+  world().Advance(kPauseUs);
+  world().Heal();
+  world().Advance(kPauseUs);
+  EXPECT_GE(std::stoi(cluster().Ask(absent, "OBJECT IDLETIME written").substr(1)), 22);
+  EXPECT_LE(std::stoi(cluster().Ask(absent, "OBJECT IDLETIME read1").substr(1)), 6);
+}
+
 TEST_F(WarmCache, NothingIsCopiedWhileAnOlderReleaseMayRun) {
   Begin("allkeys-lru", {.level = store::kWarmUpLevel - 1});
   cluster().Restart(1);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/node/capacity/warm_up.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -13,6 +14,9 @@ namespace {
 constexpr int kPagesPerUseQuery = 16;
 constexpr Micros kRepeatUseQueryUs = 1'000'000;
 constexpr int kMostUnansweredUseQueries = 5;
+constexpr Micros kAbsenceUs = 1'000'000;
+// A member that often falls behind copies for at most a tenth of the time.
+constexpr Micros kRestPerRefresh = 10;
 
 }  // namespace
 
@@ -25,14 +29,40 @@ bool WarmUp::NeedsUses() const {
 }
 
 void WarmUp::Tend(bool caught_up) {
-  if (IsWarm()) return SendPages();
-  readers_.clear();
+  const Micros elapsed = around_.now().boot_us - std::exchange(tended_at_, around_.now().boot_us);
   if (copy_.loads != around_.machine().loads()) copy_ = {around_.machine().loads()};
-  if (!caught_up) return;
+  if (IsWarm()) {
+    SendPages();
+    RefreshAfterAbsence(caught_up, elapsed);
+  } else {
+    readers_.clear();
+    absence_.reset();
+  }
+  tended_term_ = around_.member().core().term();
+  if (!caught_up || copy_.has_ended) return;
   copy_.has_ended = !NeedsUses();
   if (copy_.has_ended) return;
   const bool has_source = copy_.source != NodeId() && around_.wire().IsConnected(copy_.source);
   if (!has_source || around_.now().boot_us >= copy_.ask_at) Ask();
+}
+
+void WarmUp::RefreshAfterAbsence(bool caught_up, Micros elapsed) {
+  const replica::Member& member = around_.member();
+  const Micros now = around_.now().boot_us;
+  const Micros longest_sleep = Micros{around_.config().heartbeat_interval_ms} * 1000;
+  if (!caught_up || member.lag().us() > kAbsenceUs || elapsed > longest_sleep + kAbsenceUs) {
+    absence_ = Absence{absence_ ? absence_->term : tended_term_, now};
+  } else if (!copy_.has_ended) {
+    refresh_at_ = std::max(refresh_at_, now) + kRestPerRefresh * elapsed;
+  } else if (absence_ && now >= std::max(absence_->until + kAbsenceUs / 2, refresh_at_) &&
+             member.KeepsUp()) {
+    // Nothing was written without a node that has led all the time.
+    const bool has_led = member.core().IsLeader() && member.core().term() == absence_->term;
+    absence_.reset();
+    if (has_led || !NeedsUses()) return;
+    copy_ = {.loads = copy_.loads, .is_refresh = true};
+    around_.machine().DistrustUses();
+  }
 }
 
 NodeId WarmUp::ChooseSource() const {

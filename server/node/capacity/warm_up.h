@@ -4,6 +4,9 @@
 // used, so it would evict the wrong ones as the leader. Once it has caught up, it copies that from
 // another member (store/keyspace/use_copy.h), first of all from the leader. If that member stops
 // or has no copy itself, the next one continues at the same place.
+//
+// A member that was paused, cut off or far behind has missed reads, and has applied writes late.
+// It copies again, but stays ready meanwhile.
 #pragma once
 
 #include <map>
@@ -38,6 +41,11 @@ class WarmUp {
     int unanswered = 0;  // queries to that source
     Micros ask_at = 0;
     std::set<NodeId> passed_over{};
+    bool is_refresh = false;
+  };
+  struct Absence {
+    Term term;  // at its beginning
+    Micros until = 0;
   };
   struct Reader {
     store::UseCursor next;
@@ -45,15 +53,20 @@ class WarmUp {
   };
 
   [[nodiscard]] bool IsWarm() const {
-    return copy_.has_ended && copy_.loads == around_.machine().loads();
+    return (copy_.has_ended || copy_.is_refresh) && copy_.loads == around_.machine().loads();
   }
   [[nodiscard]] bool NeedsUses() const;
   [[nodiscard]] NodeId ChooseSource() const;
+  void RefreshAfterAbsence(bool caught_up, Micros elapsed);
   void Ask();
   void SendPages();
 
   Surroundings& around_;
   Copy copy_;
+  std::optional<Absence> absence_;
+  Micros tended_at_ = 0;
+  Term tended_term_;
+  Micros refresh_at_ = 0;  // not before
   std::map<NodeId, Reader> readers_;
 };
 
