@@ -61,11 +61,20 @@ struct Scene {
   const Node& node;
   PortKind kind;
   bool tls;
+  std::string_view local_address;
   metrics::Process process;
 
   [[nodiscard]] const raft::Core& core() const { return node.member().core(); }
   [[nodiscard]] bool cluster() const { return kind == PortKind::kCluster; }
   [[nodiscard]] bool sentinel() const { return kind == PortKind::kSentinel; }
+  [[nodiscard]] uint16_t port() const {
+    const Config& config = node.config();
+    if (sentinel()) return config.sentinel_port;
+    const uint16_t main = tls ? config.tls_port : config.port;
+    if (cluster() || (main != 0 && local_address.ends_with(":" + std::to_string(main))))
+      return main;
+    return tls ? config.tls_proxy_port : config.proxy_port;
+  }
   [[nodiscard]] int64_t uptime_s() const {
     return (node.now().boot_us - node.stats().started_at()) / 1'000'000;
   }
@@ -115,10 +124,7 @@ void Server(const Scene& scene, Lines& lines) {
                           ? ClusterNodeName(ClusterIdOf(config), NodeId())
                           : ClusterNodeName(ClusterIdOf(config) ^ scene.node.carrier().start(),
                                             config.node_id));
-  lines.Add("tcp_port", scene.sentinel() ? config.sentinel_port
-                        : scene.cluster()
-                            ? (scene.tls ? config.tls_port : config.port)
-                            : (scene.tls ? config.tls_proxy_port : config.proxy_port));
+  lines.Add("tcp_port", scene.port());
   lines.Add("server_time_usec", scene.node.now().wall_ms * 1000);
   lines.Add("uptime_in_seconds", scene.uptime_s());
   lines.Add("uptime_in_days", scene.uptime_s() / 86'400);
@@ -559,7 +565,7 @@ int64_t LastSaveTime(const Node& node) {
 
 std::string InfoText(const Node& node, const Session& client,
                      std::span<const std::string_view> sections) {
-  const Scene scene{node, client.kind, client.tls, metrics::ReadProcess()};
+  const Scene scene{node, client.kind, client.tls, client.local_address, metrics::ReadProcess()};
   Lines lines;
   for (const Section& section : kSections) {
     if (!Wanted(section, sections)) continue;

@@ -87,8 +87,10 @@ struct Config {
   std::vector<std::string> bind{"127.0.0.1", "-::1"};  // '-': no error when not available
   uint16_t port = 6379;                                // 0: off
   uint16_t proxy_port = 0;                             // 0: off
-  uint16_t raft_port = 0;     // 0: the peer port that cluster-nodes gives this node
-  uint16_t metrics_port = 0;  // 0: off
+  bool cluster_enabled = true;                         // as it was given
+  bool is_standalone = false;  // set by LoadConfig: port and tls-port are proxy ports
+  uint16_t raft_port = 0;      // 0: the peer port that cluster-nodes gives this node
+  uint16_t metrics_port = 0;   // 0: off
   std::vector<std::string> metrics_bind{"127.0.0.1"};
   std::optional<bool> metrics_page;  // nothing: if metrics_bind is loopback
   uint32_t maxclients = 10'000;
@@ -240,6 +242,10 @@ struct Config {
   std::set<std::string_view> changed;    // the directives that CONFIG SET has changed
 
   [[nodiscard]] bool UsesTls() const { return tls_port != 0 || tls_proxy_port != 0 || metrics_tls; }
+  // No other node can ever connect.
+  [[nodiscard]] bool IsAlone() const {
+    return raft_port == 0 && cluster_nodes.size() == 1 && cluster_nodes.front().peer_port == 0;
+  }
   [[nodiscard]] bool UsesGreeter() const { return UsesTls() || !proxy_protocol_from.empty(); }
   // Whatever the feature level is.
   [[nodiscard]] bool PeersMustEncrypt() const { return tls_cluster || tls_replication; }

@@ -119,6 +119,7 @@ class Loader {
   void Note(Finding finding);
   Status FinishJoiner();
   void FitDefaultsIntoTmpfs();
+  void ChooseKindOfPort();
   Status Faults() const;
   [[nodiscard]] bool Given(std::string_view name) const { return given_.contains(name); }
 
@@ -377,6 +378,14 @@ void Loader::FitDefaultsIntoTmpfs() {
   if (!Given("keep-log-size")) lower("snapshot-log-size", config_.snapshot_log_bytes, room / 8);
 }
 
+// Whether cluster-enabled has its effect is known only after the last line.
+void Loader::ChooseKindOfPort() {
+  if (!config_.IsAlone()) return;
+  config_.is_standalone = !config_.cluster_enabled;
+  for (Finding& finding : line_.findings)
+    finding.differs &= finding.directive->name != "cluster-enabled";
+}
+
 Status Loader::Finish() {
   if (Status status = Faults(); !status.ok()) return status;
   if (config_.learner && config_.join.empty() && !config_.auto_id)
@@ -413,6 +422,7 @@ Status Loader::Finish() {
   }
   if (config_.dir_given) LookForInputsInDir(config_);
   FitDefaultsIntoTmpfs();
+  ChooseKindOfPort();
   // Defaults that depend on given values.
   if (Given("lease-duration")) config_.lease_most_ms = 0;
   config_.snapshot_log_percentage_is_default = !Given("snapshot-log-percentage");

@@ -379,6 +379,13 @@ constexpr Directive kListeners[] = {
     Number<&C::proxy_port, 0, 65535>(
         "proxy-port",
         "Plaintext port for standalone clients. Followers forward their commands. 0: off."),
+    {.name = "cluster-enabled",
+     .doc = "no: on a node without a peer port, port and tls-port serve standalone clients.",
+     .set = SetYesNo<&C::cluster_enabled>,
+     .get = [](const Config& config) { return std::string(config.is_standalone ? "no" : "yes"); },
+     .runtime = true,
+     .why = "it applies only at the start of a node without a peer port; use proxy-port for "
+            "standalone clients"},
     {.name = "proxy-protocol-from",
      .doc = "Addresses or networks of load balancers, which must send the PROXY protocol's header "
             "on the proxy ports. Empty: off.",

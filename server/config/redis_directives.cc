@@ -163,7 +163,6 @@ constexpr Row kRows[] = {
     {"replica-read-only", "yes", kYesNo, kFollowers, "slave-read-only"},
     {"replica-serve-stale-data", "yes", kYesNo, kFollowers, "slave-serve-stale-data"},
 
-    {"cluster-enabled", "yes", kYesNo, kElections},
     {"cluster-allow-pubsubshard-when-down", "yes", kYesNo, kElections},
     {"cluster-allow-replica-migration", "yes", kYesNo, kElections},
     {"cluster-announce-human-nodename", "", kText, kElections},

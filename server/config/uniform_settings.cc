@@ -19,11 +19,26 @@ bool IsAmong(const Directive& directive, std::initializer_list<std::string_view>
 bool IsUniform(const Directive& directive) {
   return directive.fate == Fate::kTaken && !directive.secret && !directive.setting &&
          !directive.name.starts_with("cluster-announce-") &&
-         !IsAmong(directive,
-                  {"node-id", "node-address", "cluster-nodes", "cluster-extra-nodes",
-                   "cluster-shard", "cluster-id", "join", "learner", "dir", "service-dir", "bind",
-                   "metrics-bind", "peer-port", "availability-zone", "leader-priority", "user",
-                   "import", "logfile", "pidfile"});
+         !IsAmong(directive, {"node-id",
+                              "node-address",
+                              "cluster-nodes",
+                              "cluster-extra-nodes",
+                              "cluster-shard",
+                              "cluster-id",
+                              "join",
+                              "learner",
+                              "dir",
+                              "service-dir",
+                              "bind",
+                              "metrics-bind",
+                              "peer-port",
+                              "availability-zone",
+                              "leader-priority",
+                              "user",
+                              "cluster-enabled",
+                              "import",
+                              "logfile",
+                              "pidfile"});
 }
 
 bool NamesFileOrPort(const Directive& directive) {

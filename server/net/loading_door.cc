@@ -56,10 +56,11 @@ Status LoadingDoor::Open(const Config& config) {
   if (config.UsesGreeter())
     desk_.emplace(context_.get_executor(), greeter_,
                   [this](Arrival arrival) { Arrived(std::move(arrival)); });
+  const PortKind main_kind = config.is_standalone ? PortKind::kProxy : PortKind::kCluster;
   const std::tuple<uint16_t, PortKind, bool> ports[] = {
-      {config.port, PortKind::kCluster, false},
+      {config.port, main_kind, false},
       {config.proxy_port, PortKind::kProxy, false},
-      {config.tls_port, PortKind::kCluster, true},
+      {config.tls_port, main_kind, true},
       {config.tls_proxy_port, PortKind::kProxy, true},
       {config.sentinel_port, PortKind::kSentinel, config.port == 0 && config.tls_port != 0}};
   for (const auto& [port, kind, tls] : ports) {

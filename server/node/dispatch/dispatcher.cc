@@ -355,7 +355,7 @@ const char* Dispatcher::Gate(const Session& session, const store::CommandRow& ro
     return "ERR unknown command 'SENTINEL': this node answers it on its sentinel-port";
   }
   // Clients ask CLUSTER commands on this port to find out whether they need slots: they do not. And
-  // the port promises the newest data, so it refuses READONLY.
+  // the port promises the newest data, so it refuses READONLY. Some clients compare the whole text.
   if (session.kind == PortKind::kProxy && row.topic() == store::Topic::kCluster) {
     return "ERR This instance has cluster support disabled";
   }
