@@ -21,6 +21,15 @@ namespace {
 
 constexpr int64_t kLastSlot = store::kSlots - 1;
 
+// An empty host tells a client to use the one that it has connected to. go-redis does not know that
+// rule, but treats a loopback address in this way.
+std::string HostFor(const LocalCall& call, const Shard::Member& member) {
+  const bool is_unknown =
+      call.session.reached_host == "" && member.id == call.node.config().node_id;
+  return is_unknown && !call.session.library_name.starts_with("go-redis") ? ""
+                                                                          : member.address.host;
+}
+
 void Slots(LocalCall& call) {
   std::vector<Shard> shards = ShardsOf(call);
   std::map<uint16_t, std::pair<uint16_t, const Shard*>> ranges;
@@ -36,7 +45,7 @@ void Slots(LocalCall& call) {
     call.reply.Integer(last);
     for (const Shard::Member& member : shard->members) {
       call.reply.Array(4);
-      call.reply.Bulk(member.address.host);
+      call.reply.Bulk(HostFor(call, member));
       call.reply.Integer(member.address.port);
       call.reply.Bulk(member.name);
       call.reply.Map(0);  // other names of the host
@@ -65,9 +74,9 @@ void ReplyShard(LocalCall& call, const Shard& shard) {
       call.reply.Integer(member.address.port);
     }
     call.reply.Bulk("ip");
-    call.reply.Bulk(member.address.host);
+    call.reply.Bulk(HostFor(call, member));
     call.reply.Bulk("endpoint");
-    call.reply.Bulk(member.address.host);
+    call.reply.Bulk(HostFor(call, member));
     call.reply.Bulk("role");
     call.reply.Bulk(member.leads ? "master" : "replica");
     call.reply.Bulk("replication-offset");
@@ -84,11 +93,12 @@ void Shards(LocalCall& call) {
 }
 
 // One line of CLUSTER NODES, without its end.
-std::string LineOf(Node& node, const Shard::Member& member, const Shard& shard) {
+std::string LineOf(const LocalCall& call, const Shard::Member& member, const Shard& shard) {
+  const Node& node = call.node;
   const raft::Core& core = node.member().core();
   const std::optional<NodeAddress> place = node.neighbours().PlaceOf(member.id);
   const uint16_t peer_port = place ? place->peer_port : 0;
-  std::string text = member.name + " " + member.address.host + ":" +
+  std::string text = member.name + " " + HostFor(call, member) + ":" +
                      std::to_string(member.address.port) + "@" + std::to_string(peer_port) + " ";
   if (member.id == core.id()) text += "myself,";
   text += member.leads ? "master" : "slave";
@@ -103,8 +113,7 @@ std::string LineOf(Node& node, const Shard::Member& member, const Shard& shard) 
 void Nodes(LocalCall& call) {
   std::string text;
   for (const Shard& shard : ShardsOf(call)) {
-    for (const Shard::Member& member : shard.members)
-      text += LineOf(call.node, member, shard) + "\n";
+    for (const Shard::Member& member : shard.members) text += LineOf(call, member, shard) + "\n";
   }
   call.reply.Verbatim("txt", text);
 }
@@ -116,7 +125,7 @@ void Replicas(LocalCall& call) {
     if (!asked->leads) return call.reply.Error("ERR The specified node is not a master");
     call.reply.Array(shard.members.size() - 1);
     for (const Shard::Member& member : shard.members) {
-      if (!member.leads) call.reply.Bulk(LineOf(call.node, member, shard));
+      if (!member.leads) call.reply.Bulk(LineOf(call, member, shard));
     }
     return;
   }

@@ -8,6 +8,7 @@
 #include "server/commands/families.h"
 #include "server/commands/fields.h"
 #include "server/commands/local_call.h"
+#include "server/commands/shards.h"
 #include "server/commands/slot_migration.h"
 #include "server/commands/subcommands.h"
 #include "server/config/cluster_id.h"
@@ -233,7 +234,7 @@ void Nodes(LocalCall& call) {
   const raft::Configuration::Ids members = core.configuration().Members();
   call.reply.Array(members.size());
   for (const NodeId id : members) {
-    const Address address = call.node.neighbours().AddressOf(id, call.session.tls);
+    const Address address = AddressFor(call, id);
     const std::optional<NodeAddress> place = call.node.neighbours().PlaceOf(id);
     const bool self = id == core.id();
     Fields fields(call.reply.protocol());

@@ -19,6 +19,7 @@
 
 #include "server/commands/families.h"
 #include "server/commands/local_call.h"
+#include "server/commands/shards.h"
 #include "server/commands/subcommands.h"
 #include "server/config/cluster_id.h"
 #include "server/config/cluster_nodes.h"
@@ -69,7 +70,7 @@ std::vector<NodeId> MembersBut(const Node& node, NodeId one) {
 // The fields that all kinds of instances have.
 SentinelFields FieldsOf(const LocalCall& call, NodeId id, std::string name, std::string flags) {
   const Node& node = call.node;
-  const Address address = node.neighbours().AddressOf(id, call.session.tls);
+  const Address address = AddressFor(call, id);
   const uint16_t port = address.PortFor(PortKind::kProxy);
   if (name.empty()) name = address.host + ":" + std::to_string(port);
   SentinelFields fields;
@@ -128,7 +129,7 @@ void GetMasterAddress(LocalCall& call) {
                        call.node.neighbours().Retired().empty();
   const NodeId leader = guesses ? watch.GuessServingNode() : watch.NamedLeader();
   if (!IsOurs(call, call.argv[2]) || leader == NodeId()) return call.reply.NullArray();
-  const Address address = call.node.neighbours().AddressOf(leader, call.session.tls);
+  const Address address = AddressFor(call, leader);
   call.reply.Array(2);
   call.reply.Bulk(address.host);
   call.reply.BulkInteger(address.PortFor(PortKind::kProxy));
@@ -138,8 +139,7 @@ void Replicas(LocalCall& call) {
   const Node& node = call.node;
   if (!IsOurs(call, call.argv[2])) return call.reply.Error(kErrName);
   const raft::Core& core = node.member().core();
-  const Address master =
-      node.neighbours().AddressOf(node.leader_watch().NamedLeader(), call.session.tls);
+  const Address master = AddressFor(call, node.leader_watch().NamedLeader());
   const std::vector<NodeId> replicas = MembersBut(node, node.leader_watch().NamedLeader());
   call.reply.Array(replicas.size());
   for (const NodeId id : replicas) {

@@ -102,6 +102,23 @@ std::vector<Shard> ShardsOf(const Node& node, bool tls) {
   return shards;
 }
 
+Address AddressFor(const LocalCall& call, NodeId id) {
+  Address address = call.node.neighbours().AddressOf(id, call.session.tls);
+  if (const std::optional<std::string>& host = call.session.reached_host;
+      host && !host->empty() && id == call.node.config().node_id)
+    address.host = *host;
+  return address;
+}
+
+std::vector<Shard> ShardsOf(const LocalCall& call) {
+  std::vector<Shard> shards = ShardsOf(call.node, call.session.tls);
+  if (!call.session.reached_host) return shards;
+  for (Shard& shard : shards) {
+    for (Shard::Member& member : shard.members) member.address = AddressFor(call, member.id);
+  }
+  return shards;
+}
+
 void RaftGroups(LocalCall& call) {
   const std::vector<Shard> shards = ShardsOf(call);
   call.reply.Array(shards.size());

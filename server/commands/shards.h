@@ -36,8 +36,8 @@ struct Shard {
 // In the order of their first slots, and then those without any.
 // `tls`: for a client that uses it.
 [[nodiscard]] std::vector<Shard> ShardsOf(const Node& node, bool tls);
-[[nodiscard]] inline std::vector<Shard> ShardsOf(const LocalCall& call) {
-  return ShardsOf(call.node, call.session.tls);
-}
+[[nodiscard]] std::vector<Shard> ShardsOf(const LocalCall& call);
+// Where this client reaches a node.
+[[nodiscard]] Address AddressFor(const LocalCall& call, NodeId id);
 
 }  // namespace kvorum::server

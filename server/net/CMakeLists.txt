@@ -3,7 +3,8 @@ kvorum_library(net
   SOURCES
     audit_file.cc audit_output.cc disk_reserve.cc
     blocking_client.cc bootstrap_listener.cc busy_beat.cc client_listener.cc clocks.cc connection.cc
-    event_file.cc event_loop.cc io_threads.cc key_share.cc listen.cc loading_door.cc log_lines.cc
+    event_file.cc event_loop.cc io_threads.cc key_share.cc listen.cc loading_door.cc
+    local_networks.cc log_lines.cc
     outside_calls.cc peer_candidates.cc peer_channel.cc peer_greeting.cc peer_proofs.cc
     peer_codec.cc peer_dialled.cc peer_frame.cc peer_handshake.cc peer_heard.cc peer_inbox.cc peer_links.cc
     peer_inquiry.cc peer_place.cc peer_question.cc peer_queue.cc peer_seal.cc peer_stream.cc reactor.cc

@@ -12,11 +12,13 @@
 #include <boost/asio/local/stream_protocol.hpp>
 #include <chrono>
 #include <cstring>
+#include <fstream>
 #include <thread>
 #include <utility>
 #include "server/config/cluster_nodes.h"
 #include "server/config/peer_trust.h"
 #include "server/config/supervisor.h"
+#include "server/net/local_networks.h"
 
 namespace kvorum::server {
 
@@ -204,6 +206,31 @@ std::optional<ClientPlace> PlaceOf(const Arrival& arrival) {
   place->on_this_machine = false;
   if (!arrival.claimed->empty()) place->remote = *arrival.claimed;
   return place;
+}
+
+std::optional<std::string> ReachedHost(const Config& config, int socket) {
+  ClientSocket::endpoint_type remote;
+  ClientSocket::endpoint_type local;
+  if (!config.IsAlone() || config.Self().host != "127.0.0.1" ||
+      !config.cluster_announce_ip.empty() || !config.cluster_announce_hostname.empty() ||
+      !ReadEnd(::getpeername, socket, remote) || !ReadEnd(::getsockname, socket, local) ||
+      local.protocol().family() == AF_UNIX)
+    return std::nullopt;
+  const std::string host = As<tcp::endpoint>(local).address().to_string();
+  const auto binds = [&config](const std::string& address) {
+    return std::ranges::count(config.bind, address) +
+               std::ranges::count(config.bind, "-" + address) >
+           0;
+  };
+  // Not all clients can parse an IPv6 address.
+  if (host == "::1" && (binds("127.0.0.1") || binds("0.0.0.0") || binds("*"))) return std::nullopt;
+  static const LocalNetworks kNetworks = [] {
+    std::ifstream routes("/proc/net/route");
+    return LocalNetworks(routes);
+  }();
+  return binds(host) || kNetworks.IsDirect(As<tcp::endpoint>(remote).address().to_string(), host)
+             ? host
+             : "";
 }
 
 Preamble PreambleOf(const Config& config, int socket, PortKind kind, bool tls) {

@@ -58,6 +58,9 @@ std::optional<ClientPlace> PlaceOf(int socket);
 // With the address that a load balancer has claimed. Such a client never counts as local.
 std::optional<ClientPlace> PlaceOf(const Arrival& arrival);
 
+// For Session::reached_host.
+std::optional<std::string> ReachedHost(const Config& config, int socket);
+
 Preamble PreambleOf(const Config& config, int socket, PortKind kind, bool tls);
 
 }  // namespace kvorum::server

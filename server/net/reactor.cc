@@ -318,6 +318,7 @@ void Reactor::Arrived(Arrival arrival) {
   session->tls = arrival.tls != nullptr;
   session->peer_address = place->remote;
   session->local_address = place->local;
+  session->reached_host = ReachedHost(config_, descriptor);
   session->from_loopback = place->on_this_machine;
   session->socket = descriptor;
   node_->audit().RecordConnect(*session);

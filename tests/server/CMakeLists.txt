@@ -4,7 +4,8 @@ kvorum_test(server_test
     config_load_test.cc configuration_page_test.cc consistency_watch_test.cc drain_test.cc
     event_log_test.cc event_loop_test.cc eviction_test.cc feature_test.cc first_groups_test.cc
     founding_test.cc membership_test.cc startup_test.cc group_test.cc
-    io_threads_test.cc local_commands_test.cc log_lines_test.cc machine_memory_test.cc
+    io_threads_test.cc local_commands_test.cc
+    local_networks_test.cc log_lines_test.cc machine_memory_test.cc
     monitor_test.cc node_fixture.cc old_data_test.cc peer_handshake_test.cc peer_place_test.cc
     peer_channel_test.cc peer_wire_test.cc pipeline_test.cc profiler_test.cc pubsub_test.cc
     reactor_watch_test.cc reading_scripts_test.cc

@@ -222,6 +222,9 @@ struct Session {
   PortKind kind = PortKind::kCluster;
   std::string peer_address;  // "127.0.0.1:50000"
   std::string local_address;
+  // Set only at a single node without a configured address. Empty: the client may have come through
+  // a port mapping, so only it knows the host.
+  std::optional<std::string> reached_host;
   bool tls = false;
   bool from_loopback = true;
   Spare spare = Spare::kNo;
