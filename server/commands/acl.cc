@@ -41,6 +41,23 @@ std::string Hashed(std::string_view rule) {
   return rule.starts_with('<') ? "!" + store::HashPassword(rule.substr(1)) : std::string(rule);
 }
 
+// Older releases refuse these categories, which have no effect, so they stay out of the log. A
+// rule may be a selector or a part of one.
+std::string WithoutModuleCategories(std::string rule) {
+  for (size_t at = rule.starts_with('(') ? 1 : 0; at < rule.size();) {
+    const size_t end = std::min(rule.find_first_of(" \t", at), rule.size());
+    std::string word = store::LowerCase(rule.substr(at, end - at));
+    if (word.ends_with(')')) word.pop_back();
+    if (word.find_first_of("+-") == 0 &&
+        std::ranges::count(store::kModuleCategories, word.substr(1)) > 0) {
+      rule.erase(at, word.size());
+    } else {
+      at = end + 1;
+    }
+  }
+  return rule;
+}
+
 void SetUser(LocalCall& call) {
   const std::string_view name = call.argv[2];
   if (name.empty() || !store::IsOneWord(name))
@@ -64,7 +81,7 @@ void SetUser(LocalCall& call) {
       return call.reply.Error("ERR rules with @array need feature level " +
                               std::to_string(store::kNewCommandsLevel));
     }
-    std::string hashed = Hashed(rule);
+    std::string hashed = WithoutModuleCategories(Hashed(rule));
     // A new password is added to the one that ACL GETUSER shows here, and that one can be removed.
     if (by_node && hashed == "!" + own)
       argv.insert(argv.end(), {"#" + own, "!" + std::string(store::kNodePassword)});

@@ -25,8 +25,10 @@ inline constexpr std::string_view kCategories[] = {
     "keyspace", "read",   "write",       "set",       "sortedset",  "list",        "hash",
     "string",   "bitmap", "hyperloglog", "geo",       "stream",     "pubsub",      "admin",
     "fast",     "slow",   "blocking",    "dangerous", "connection", "transaction", "scripting"};
-// A category of Redis 8 that has no command here. Rules with it are accepted and dropped.
+// Categories of Redis 8 that have no command here. Rules with them are accepted and dropped.
 inline constexpr std::string_view kForeignCategory = "@array";
+inline constexpr std::string_view kModuleCategories[] = {
+    "@bloom", "@cms", "@cuckoo", "@json", "@search", "@tdigest", "@timeseries", "@topk"};
 [[nodiscard]] bool IsInCategory(const CommandRow& row, std::string_view category);
 
 [[nodiscard]] std::string LowerCase(std::string_view text);

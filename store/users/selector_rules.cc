@@ -132,6 +132,8 @@ std::string_view Selector::AddKeys(std::string_view rule) {
 std::string_view Selector::AddCommand(CommandRule rule, const CommandIndex* known) {
   if (rule.name.empty()) return kErrName;
   if (rule.name == kForeignCategory) return {};
+  // These never enter the log.
+  if (known != nullptr && std::ranges::count(kModuleCategories, rule.name) > 0) return {};
   if (rule.name.starts_with('@')) {
     if (std::ranges::count(kCategories, rule.name.substr(1)) == 0) return kErrName;
   } else if (known != nullptr) {

@@ -97,13 +97,16 @@ class EditedSettings(unittest.TestCase):
         included = Path(node.folder, "included.conf")
         included.write_text("timeout 77\ntcp-keepalive 5\n")
         os.mkdir(node.nodes[1].dir)
-        Path(node.nodes[1].dir, "users.acl").write_text("user exporter on >p +info +arcount -@array +VSIM -json.set\n")
+        Path(node.nodes[1].dir, "users.acl").write_text(
+            "user exporter on >p +info +arcount -@array +VSIM -json.set +@json\n")
         node.restart("aclfile users.acl\n", "--timeout", "31536000", "--include", str(included), "--tcp-keepalive", "6",
                      "--save", '""', "--proto-max-bulk-len", "2gb", "--tcp-backlog", "65536", "--masterauth", "-v",
                      "--tls-protocols", "TLSv1.1 TLSv1.2", "--availability-zone", "eu-1a")
         names = ("timeout", "tcp-keepalive", "save", "proto-max-bulk-len", "masterauth", "tls-protocols")
         self.assertEqual([node.setting(name) for name in names], ["77", "6", "", str(512 << 20), "-v", "TLSv1.2"])
         self.assertIn(b"exporter", node.ask("ACL", "USERS"))
+        node.ask("ACL", "SETUSER", "u", "+@JSON", "~+@json", "(+@bloom +get", "-@search)")
+        self.assertRegex(node.ask("ACL", "LIST")[-1], rb"~\+@json .*-@all \(.*-@all \+get\)$")
         self.assertIn(b"availability_zone:eu-1a\r\n", node.ask("INFO", "server"))
         self.assertEqual(node.ask("HELLO", 2)[-2:], [b"availability_zone", b"eu-1a"])
         self.assertEqual(node.ask("CONFIG", "SET", "client-query-buffer-limit", "64mb"), "OK")
