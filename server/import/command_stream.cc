@@ -35,6 +35,19 @@ void ReadCommand(SourceBytes& in, std::vector<std::string_view>& argv) {
   for (const auto& [from, size] : places) argv.push_back(in.record().substr(from, size));
 }
 
+// The search module's commands that change no key. With DD, dropping an index deletes its keys.
+bool DefinesIndex(const std::vector<std::string_view>& argv) {
+  if (argv.empty() || !resp::EqualsIgnoreCase(argv[0].substr(0, 3), "ft.")) return false;
+  const std::string_view name = argv[0].substr(argv[0].substr(3).starts_with('_') ? 4 : 3);
+  const auto begins = [name](std::string_view word) {
+    return resp::EqualsIgnoreCase(name.substr(0, word.size()), word);
+  };
+  return begins("create") || begins("alter") || begins("alias") || begins("dict") ||
+         begins("syn") ||
+         (begins("dropindex") &&
+          (argv.size() == 2 || resp::EqualsIgnoreCase(argv.back(), "_forcekeepdocs")));
+}
+
 }  // namespace
 
 void ReadCommands(SourceBytes& in, uint8_t database, PieceWriter& out) {
@@ -54,6 +67,8 @@ void ReadCommands(SourceBytes& in, uint8_t database, PieceWriter& out) {
       database = static_cast<uint8_t>(number);
     } else if (is("multi") || is("exec")) {
       in_transaction = is("multi");
+    } else if (DefinesIndex(argv)) {
+      out.Warn("definitions of search indexes are not imported");
     } else if (!argv.empty() && !is("ping") && !is("replconf")) {
       store::AppendImportStep(steps, in.place(), database, argv);
     }

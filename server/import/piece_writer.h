@@ -19,6 +19,10 @@ class PieceSink {
   virtual void Put(store::ImportPiece piece) = 0;
   // False: the source must end soon.
   [[nodiscard]] virtual bool wanted() const { return true; }
+  // False: an RDB file's key may be left out, so its type does not matter.
+  [[nodiscard]] virtual bool WantsKey(uint8_t /*database*/, std::string_view /*key*/) const {
+    return true;
+  }
   // The offset of the stream up to which a majority has the data.
   [[nodiscard]] virtual uint64_t applied() const { return 0; }
 };
@@ -28,6 +32,7 @@ class PieceWriter {
   using Kind = store::ImportPiece::Kind;
   explicit PieceWriter(PieceSink& sink) : sink_(sink) {}
 
+  [[nodiscard]] const PieceSink& sink() const { return sink_; }
   // Hands on what is there. The next pieces are of this kind.
   void Begin(Kind kind, std::string text = {}) {
     Flush();

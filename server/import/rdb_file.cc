@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <charconv>
 #include <initializer_list>
+#include <map>
 #include <optional>
 
 #include "base/crc64.h"
@@ -43,6 +44,7 @@ constexpr uint16_t kFirstVersionWithChecksum = 5;
 constexpr uint16_t kFirstVersionWithTemplates = 15;
 constexpr size_t kIdBytes = 16;
 constexpr size_t kTimeBytes = 8;
+constexpr size_t kMostCountedTypes = 16;
 
 class RdbFile {
  public:
@@ -59,6 +61,8 @@ class RdbFile {
       checksum = Crc64Jones(in_.record(), checksum);
       in_.BeginRecord();
     } while (ReadRecord() && in_.ok());
+    if (!foreign_keys_.empty())
+      in_.FailAt(first_foreign_place_, first_foreign_ + CountsOfForeignKeys());
     if (!in_.ok() || version_ < kFirstVersionWithChecksum) return stream_database_;
     checksum = Crc64Jones(in_.record(), checksum);
     const uint64_t written = Reader(in_.Take(sizeof(checksum))).U64();
@@ -134,21 +138,63 @@ class RdbFile {
     key_ = String();
     const std::string deadline = deadline_ ? std::to_string(std::max<UnixMs>(*deadline_, 1)) : "0";
     const bool expires = std::exchange(deadline_, std::nullopt).has_value();
-    if (type == RdbType::kString) {
+    const bool is_wanted = out_.sink().WantsKey(database_, key_);
+    if (type == RdbType::kString && is_wanted) {
       const std::string_view value = String();
       return expires ? Add({"SET", key_, value, "PXAT", deadline}) : Add({"SET", key_, value});
     }
     const size_t from = in_.record().size();
-    if (!store::MeansTheSameHere(type, version_) || !SkipValue(type)) {
-      return in_.Fail("the key '" + store::PlainLine(key_) + "' is " +
-                      NameOf(static_cast<Mark>(type)) + ", which Kvorum does not have");
-    }
+    if (!store::MeansTheSameHere(type, version_) || !SkipValue(type))
+      return PassForeignKey(static_cast<Mark>(type), is_wanted);
     const std::string_view value = in_.record().substr(from);
     // Old servers have written collections without elements. Redis leaves them out, too.
-    if (value.size() == 1 && value[0] == 0) return;
+    if (!is_wanted || (value.size() == 1 && value[0] == 0)) return;
     room_.assign(1, static_cast<char>(type)).append(value);
     store::PutRdbFooter(room_, version_);
     Add({"RESTORE", key_, deadline, room_, "ABSTTL"});
+  }
+
+  // The reader goes on where it can, so that one error counts all such keys.
+  void PassForeignKey(Mark type, bool is_wanted) {
+    const std::string name = NameOf(type);
+    const std::string fault =
+        "the key '" + store::PlainLine(key_) + "' is " + name + ", which Kvorum does not have";
+    if (is_wanted && in_.ok()) {
+      if (foreign_keys_.empty()) {
+        first_foreign_ = fault;
+        first_foreign_place_ = in_.place();
+      }
+      if (foreign_keys_.size() < kMostCountedTypes || foreign_keys_.contains(name))
+        ++foreign_keys_[name];
+    }
+    if (type == Mark::kModuleValue) return SkipModuleFields();
+    IsArray(type) ? SkipArray() : in_.Fail(fault);
+  }
+
+  [[nodiscard]] std::string CountsOfForeignKeys() const {
+    if (!in_.ok()) return "";
+    std::string text;
+    for (const auto& [name, count] : foreign_keys_)
+      text += (text.empty() ? "; in all, " : ", ") + std::to_string(count) +
+              (count == 1 ? " key is " : " keys are ") + name;
+    return text;
+  }
+
+  // A count, an optional position for the next insert, and each element with its index and kind.
+  void SkipArray() {
+    constexpr std::string_view kElements = "stts";
+    uint64_t left = Length();
+    if (Length() != 0) Length();
+    for (; left > 0 && in_.ok(); --left) {
+      Length();
+      const uint64_t kind = Length();
+      if (kind >= kElements.size()) return in_.Fail("a malformed array");
+      Skip(kElements.substr(kind, 1));
+    }
+  }
+
+  [[nodiscard]] bool IsArray(Mark type) const {
+    return type == Mark::kArray && version_ < store::kRdbVersionOfValkey;
   }
 
   [[nodiscard]] bool MayHaveTemplates() const {
@@ -158,7 +204,7 @@ class RdbFile {
   std::string NameOf(Mark type) {
     if (type >= Mark::kFirstTemplateHash && type <= Mark::kLastTemplateHash && MayHaveTemplates())
       return "a compact hash of Redis 8.10";
-    if (type == Mark::kArray && version_ < store::kRdbVersionOfValkey) return "an array";
+    if (IsArray(type)) return "an array";
     if (type != Mark::kModuleValue && type != Mark::kModuleValueOld)
       return "of type " + std::to_string(static_cast<int>(type));
     return "of the module type " + ModuleTypeName();
@@ -251,9 +297,13 @@ class RdbFile {
 
   // Data of a module beside its keys. Redis 8 writes some even if nobody has used a module.
   void SkipModuleData() {
-    constexpr std::string_view kFields = "llfts";  // by their number, from 1
     out_.Warn("data of the module type " + ModuleTypeName() +
               " outside of keys, such as index definitions, are not imported");
+    SkipModuleFields();
+  }
+
+  void SkipModuleFields() {
+    constexpr std::string_view kFields = "llfts";  // by their number, from 1
     for (uint64_t kind = Length(); kind != 0; kind = Length()) {
       if (kind > kFields.size()) return in_.Fail("malformed data of a module");
       Skip(kFields.substr(kind - 1, 1));
@@ -318,7 +368,7 @@ class RdbFile {
   }
 
   void Add(std::initializer_list<std::string_view> argv) {
-    if (!in_.ok()) return;
+    if (!in_.ok() || !foreign_keys_.empty()) return;
     step_.clear();
     store::AppendImportStep(step_, in_.place(), database_, argv);
     if (step_.size() > kMostRecordBytes) return in_.Fail("a value of more than 512 MiB");
@@ -334,6 +384,9 @@ class RdbFile {
   std::string key_;
   std::string room_;
   std::string step_;
+  std::map<std::string, uint64_t> foreign_keys_;  // by NameOf
+  std::string first_foreign_;
+  uint64_t first_foreign_place_ = 0;
 };
 
 }  // namespace

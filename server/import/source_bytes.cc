@@ -52,4 +52,9 @@ void SourceBytes::Fail(std::string_view why) {
   if (ok()) fault_ = "byte " + std::to_string(place_) + ": " + std::string(why);
 }
 
+void SourceBytes::FailAt(uint64_t place, std::string_view why) {
+  fault_ = "byte " + std::to_string(place) + ": " + std::string(why);
+  ended_ = false;
+}
+
 }  // namespace kvorum::server

@@ -42,6 +42,8 @@ class SourceBytes {
   void CountFrom(uint64_t place);
 
   void Fail(std::string_view why);
+  // For a fault at an earlier place. It replaces any later one.
+  void FailAt(uint64_t place, std::string_view why);
   [[nodiscard]] bool ok() const { return fault_.empty(); }
   // "byte 17: ..."
   [[nodiscard]] const std::string& fault() const { return fault_; }

@@ -60,8 +60,12 @@ Status ExportRdb(const ToolArguments& arguments) {
   if (!sources.ok()) return sources.status();
   store::RdbWriter writer(form);
   std::string missing;
+  const store::Glob pattern(arguments.Option("--match", "*"));
+  const KeyFilter filter = [&pattern](uint8_t /*database*/, std::string_view key) {
+    return key.empty() || pattern.Matches(key);
+  };
   for (const std::string& source : sources.value()) {
-    const auto state = LoadState(source, point.value());
+    const auto state = LoadState(source, point.value(), filter);
     if (!state.ok()) return state.status();
     if (Status status = WriteKeys(*state.value(), arguments, writer, file); !status.ok())
       return status;

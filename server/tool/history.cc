@@ -371,14 +371,14 @@ bool MayBeginImport(const raft::Entry& entry) {
 }
 
 Loaded LoadSource(const std::string& path, const std::string& history, const Moment& moment,
-                  SkipList& skips) {
+                  SkipList& skips, const KeyFilter& filter) {
   disk::PosixFiles files("");
   auto archive = ArchiveReader::Open(files, path, history);
   if (!archive.ok()) return archive.status();
   if (archive.value()) return LoadFromArchive(files, path, *archive.value(), moment, skips);
   if (files.List(path).ok()) return LoadFromDirectory(files, path, moment, skips);
   if (moment.entry == Moment::kEnd && !moment.time && skips.empty())
-    return IsRdbFile(path) ? LoadRdbFile(path) : LoadSnapshot(files, path);
+    return IsRdbFile(path) ? LoadRdbFile(path, filter) : LoadSnapshot(files, path);
   return Status(StatusCode::kInvalid,
                 path + " is neither an archive nor a data directory, which " +
                     (skips.empty() ? "--index and --before need" : "--skip needs"));
@@ -386,8 +386,8 @@ Loaded LoadSource(const std::string& path, const std::string& history, const Mom
 
 }  // namespace
 
-Loaded LoadState(const std::string& path, RecoveryPoint point) {
-  Loaded loaded = LoadSource(path, point.history, point.moment, point.skips);
+Loaded LoadState(const std::string& path, RecoveryPoint point, const KeyFilter& filter) {
+  Loaded loaded = LoadSource(path, point.history, point.moment, point.skips, filter);
   if (!loaded.ok()) return loaded;
   if (Status status = point.skips.Finish(); !status.ok()) return status;
   return loaded;

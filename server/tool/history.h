@@ -9,14 +9,16 @@
 #include "base/status.h"
 #include "disk/snapshot_store.h"
 #include "server/tool/moment.h"
+#include "server/tool/redis_file.h"
 #include "server/tool/snapshot_head.h"
 #include "store/machine.h"
 
 namespace kvorum::server {
 
 // The end of a data directory's log includes entries that may never have been committed.
-Result<std::unique_ptr<store::Machine>> LoadState(const std::string& path,
-                                                  RecoveryPoint point = {});
+// Only an RDB file is cut down by `filter`.
+Result<std::unique_ptr<store::Machine>> LoadState(const std::string& path, RecoveryPoint point = {},
+                                                  const KeyFilter& filter = {});
 Result<std::unique_ptr<store::Machine>> LoadState(const RestoreSource& source);
 
 // Ok if the log of this node shows that no client has ever written to it. The caller has locked

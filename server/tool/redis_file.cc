@@ -13,7 +13,8 @@ namespace {
 
 class MachineSink : public PieceSink {
  public:
-  explicit MachineSink(store::Machine& machine) : machine_(machine) {
+  MachineSink(store::Machine& machine, const KeyFilter& filter)
+      : machine_(machine), filter_(filter) {
     Apply(store::EncodeFeatureRaise(store::kFeatureLevel, now_));
     const std::string_view begin[] = {"import-files", "1", ""};
     writer_.Add(store::Opcode::kImportFiles, 0, nullptr, begin);
@@ -28,6 +29,9 @@ class MachineSink : public PieceSink {
   }
 
   [[nodiscard]] bool wanted() const override { return machine_.import().trouble.empty(); }
+  [[nodiscard]] bool WantsKey(uint8_t database, std::string_view key) const override {
+    return !filter_ || filter_(database, key);
+  }
 
  private:
   void Apply(std::string_view envelope) {
@@ -35,6 +39,7 @@ class MachineSink : public PieceSink {
   }
 
   store::Machine& machine_;
+  const KeyFilter& filter_;
   store::EnvelopeWriter writer_;
   UnixMs now_ = ReadClocks().wall_ms;
 };
@@ -47,9 +52,10 @@ bool IsRdbFile(const std::string& path) {
   return magic.starts_with("REDIS") || magic == "VALKEY";
 }
 
-Result<std::unique_ptr<store::Machine>> LoadRdbFile(const std::string& path) {
+Result<std::unique_ptr<store::Machine>> LoadRdbFile(const std::string& path,
+                                                    const KeyFilter& filter) {
   auto machine = std::make_unique<store::Machine>();
-  MachineSink sink(*machine);
+  MachineSink sink(*machine, filter);
   ImportFiles(path, sink);
   if (machine->import().active()) return Status(StatusCode::kCorrupt, machine->import().trouble);
   return machine;

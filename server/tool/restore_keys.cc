@@ -18,6 +18,7 @@
 #include "server/tool/restore_keys.h"
 #include "server/tool/slot_merge.h"
 #include "server/tool/state.h"
+#include "store/keyspace/glob.h"
 #include "store/keyspace/record.h"
 #include "store/keyspace/slot.h"
 #include "store/streams/stream_value.h"
@@ -199,7 +200,11 @@ class KeyRestorer {
 
 Status RestoreKeysIn(const std::string& source, const RecoveryPoint& point, KeyChoice choice,
                      RoutedClient& target, bool is_only_source) {
-  const auto state = LoadState(source, point);
+  const store::Glob pattern(choice.pattern);
+  const auto state = LoadState(source, point, [&](uint8_t database, std::string_view key) {
+    return (choice.databases >> database & 1) != 0 && choice.slots.Has(store::SlotOf(key)) &&
+           (key.empty() || pattern.Matches(key));
+  });
   if (!state.ok()) return state.status();
   if (state.value()->import().hides_data())
     return {StatusCode::kInvalid, "this state contains an unfinished import"};

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <iostream>
+#include <map>
 #include <sstream>
 
 #include "resp/format.h"
@@ -74,25 +75,25 @@ Status CheckSource(RoutedClient& source) {
 }
 
 void WarnOfMissingFeatures(RoutedClient& source, RoutedClient& target) {
-  if (const auto modules = source.Demand(0, {{"MODULE", "LIST"}}); modules.ok()) {
-    const std::vector<std::string>& words = modules.value();
-    for (size_t i = 0; i + 1 < words.size(); ++i) {
-      if (words[i] != "name" || words[i + 1] == "lua") continue;
-      std::cerr << "warning: the source has the module " << store::PlainLine(words[i + 1])
-                << ". Keys of its types stop the migration, and its other data stays behind\n";
-    }
-  }
   const auto used = InfoOf(source, "commandstats");
   if (!used.ok()) return;
   constexpr std::string_view kPrefix = "cmdstat_";
+  // The commands of a module share the part before the dot.
+  std::map<std::string, std::string> families;
   for (const auto& [field, counts] : used.value()) {
     if (!field.starts_with(kPrefix) || field.starts_with("cmdstat_cluster|")) continue;
     const std::string name = field.substr(kPrefix.size());
     const auto known = target.Demand(0, {{"COMMAND", "INFO", name}});
     if (!known.ok() || known.value().size() > 1) continue;
-    std::cerr << "warning: Kvorum lacks the command " << store::PlainLine(name)
-              << ", which clients of the source have used ("
-              << store::PlainLine(counts.substr(0, counts.find(','))) << ")\n";
+    const size_t dot = name.find('.');
+    std::string& family = families[dot == std::string::npos ? "" : name.substr(0, dot)];
+    family += (family.empty() ? "" : ", ") + store::PlainLine(name) + " (" +
+              store::PlainLine(counts.substr(0, counts.find(','))) + ")";
+  }
+  for (const auto& [prefix, commands] : families) {
+    std::cerr << "warning: Kvorum lacks the command"
+              << (commands.find(", ") == std::string::npos ? " " : "s ") << commands
+              << ", which clients of the source have used\n";
   }
 }
 

@@ -30,7 +30,7 @@ class FunctionComparison {
 
 // An error if the migration would lose data. A check that the ACL user may not make is a warning.
 Status CheckSource(RoutedClient& source);
-// Prints the source's modules, and the commands that its clients have used and Kvorum lacks.
+// Prints the commands that the source's clients have used and Kvorum lacks.
 void WarnOfMissingFeatures(RoutedClient& source, RoutedClient& target);
 
 }  // namespace kvorum::server

@@ -94,11 +94,17 @@ class Files(Journey):
         cluster = self.importing("a.rdb", b"REDIS0015\x04\x01h\x01\x01f\x01v\xff" + bytes(8))
         self.assertEqual(self.loaded(cluster)("HGETALL", "h"), [b"f", b"v"])
 
+    def test_definitions_of_search_indexes_are_skipped(self):
+        cluster = self.importing("a.aof", resp("FT._CREATEIFNX i SCHEMA f TEXT", "SET a b", "FT.DROPINDEX i"))
+        self.assertEqual(self.loaded(cluster)("GET", "a"), b"b")
+        self.assertIn("search indexes are not imported", cluster.log_tail(1))
+
     def test_what_cannot_be_read_is_named_and_nothing_is_served(self):
         key = b"\x00\x01a\x01b"
         for name, data, why in (
                 ("a.aof", resp("SET a b", "JSON.SET doc . 1"), "a.aof, byte 27: JSON.SET 'doc': unknown command"),
                 ("a.aof", resp("SET a b", "REPLICAOF NO ONE"), "unknown command"),
+                ("a.aof", resp("SET a b", "FT.DROPINDEX i DD"), "unknown command"),
                 ("a.aof", resp("SET a b", "SELECT 16"), "database 16"),
                 ("a.rdb", b"REDIS0014" + key + b"\x1c\x03arr", "byte 14: the key 'arr' is an array"),
                 ("a.rdb", b"REDIS0015" + key + b"\xf2\x01", "byte 14: the data has hash templates"),

@@ -56,6 +56,20 @@ class Migrate(unittest.TestCase):
         self.client("REPLICAOF", "127.0.0.1", self.redis.port)
         wait_until(lambda: "only the keys of its own slots" in self.cluster.log_tail(1), "the warning")
 
+    def test_keys_of_foreign_types_are_counted_or_left_out(self):
+        path = Path(self.enterContext(tempfile.TemporaryDirectory()), "dump.rdb")
+        vectors = b"\x81\xbd\xe7-\xa2\xbb\x1e\xb4\x00\x02\x02\x05\x01e\x00"
+        array = b"\x02\x01\x01\x00\x03\x01x\x01\x01" + bytes(8)
+        path.write_bytes(b"REDIS0014\x07\x01v" + vectors + b"\x1c\x01a" + array + b"\x07\x01w" + vectors
+                         + b"\x00\x01k\x01v\xff" + bytes(8))
+        self.start()
+        restore = TOOL, "restore", path, "--to", self.target
+        self.assertRegex(self.run_program(*restore, code=1),
+                         "byte 9: the key 'v' .* 1 key is an array, 2 keys are of the module type vectorset")
+        self.run_program(*restore, "--match", "k*")
+        self.assertEqual(self.client("KEYS", "*"), [b"k"])
+        self.run_program(TOOL, "export", path, path.with_name("part.rdb"), "--match", "k*")
+
     def test_module_data_outside_of_keys_are_named(self):
         path = Path(self.enterContext(tempfile.TemporaryDirectory()), "dump.rdb")
         module = 0xB1C76DCA97B4D01F.to_bytes(8, "big")
