@@ -22,14 +22,6 @@ elseif(KVORUM_PROFILE)
   message(FATAL_ERROR "KVORUM_PROFILE must be generate, use or empty")
 endif()
 
-# For sources of the present folder whose symbols the linker's --wrap must see. The option is the same
-# in both steps, because it decides which sources share a unit (units.cmake).
-function(kvorum_without_lto)
-  if(KVORUM_PROFILE)
-    set_source_files_properties(${ARGN} PROPERTIES COMPILE_OPTIONS -fno-lto SKIP_PRECOMPILE_HEADERS ON)
-  endif()
-endfunction()
-
 # Lets the tests and benchmarks of an ordinary build run the optimized programs.
 set(KVORUM_PROGRAMS_FROM "" CACHE PATH "A folder whose programs replace those of this build")
 function(kvorum_replaceable name)

@@ -52,6 +52,7 @@
 #include "server/startup_log.h"
 #include "server/tls_service.h"
 #include "server/undo_service.h"
+#include "store/lua/lua_check.h"
 #include "store/lua/lua_region.h"
 
 extern char** environ;
@@ -274,6 +275,7 @@ int RunOnce(const std::vector<std::string>& arguments, store::FeatureLevel level
   Status loaded = LoadConfig(arguments, environment, &config, &line);
   TlsService tls(config);
   if (loaded.ok()) loaded = tls.Start();
+  if (loaded.ok() && !line.help && !line.version) loaded = store::CheckLuaBuild();
   if (loaded.ok()) loaded = LoadUsers(config);
   if (loaded.ok()) loaded = AuditFile::Check(config);
   if (line.check) {

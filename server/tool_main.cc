@@ -15,7 +15,7 @@
 #include "server/tool/commands.h"
 #include "server/tool/remote.h"
 #include "server/tool/spool.h"
-#include "store/lua/lua_region.h"
+#include "store/lua/lua_check.h"
 
 namespace kvorum::server {
 namespace {
@@ -90,12 +90,13 @@ int RunCommand(std::span<const std::string> line) {
     std::cerr << "kvorum-tool: " << parsed.status().message() << '\n';
     return kUsageError;
   }
+  Status status;
   if (command->target != Target::kRawFiles && command->run != CallNode) {
     // Scripts in a log run at fixed addresses. Later, other mappings may have taken them.
-    store::LuaRegion::Get();
+    status = store::CheckLuaBuild();
     if (!TakeStandardInput(parsed.value().words[0])) return 1;
   }
-  const Status status = command->run(parsed.value());
+  if (status.ok()) status = command->run(parsed.value());
   if (!status.ok()) std::cerr << "kvorum-tool: " << status.message() << '\n';
   return status.ok() ? 0 : 1;
 }

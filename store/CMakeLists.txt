@@ -95,6 +95,7 @@ kvorum_library(store
     lua/functions.cc
     lua/json_scanner.cc
     lua/lua_bit.cc
+    lua/lua_check.cc
     lua/lua_interpreter.cc
     lua/lua_json.cc
     lua/lua_json_decode.cc
@@ -201,17 +202,4 @@ kvorum_library(store
     PkgConfig::XXHASH
     OpenSSL::Crypto
     kvorum_lua)
-# The same bits on every CPU: Lua's operator ^ does not call the C library.
-target_link_options(kvorum_store INTERFACE -Wl,--wrap=pow)
-# Lua's calls of these functions pass lua/lua_work.cc and lua/lua_numbers.cc, which must be linked
-# before Lua asks for them.
-set(wrapped _Z12luaS_newlstrP9lua_StatePKcm _Z10luaO_str2dPKcPd _Z10luaD_throwP9lua_Statei
-  _Z12luaD_precallP9lua_StateP10lua_TValuei _Z13luaV_tostringP9lua_StateP10lua_TValue
-  _Z9luaC_stepP9lua_State strcoll lua_newthread luaL_checkstack luaL_optinteger
-  luaL_addlstring luaL_prepbuffer luaL_pushresult lua_rawgeti lua_rawseti lua_next
-  lua_tonumber lua_tointeger luaL_register)
-list(TRANSFORM wrapped PREPEND "LINKER:--wrap=")
-target_link_options(kvorum_store INTERFACE ${wrapped}
-  LINKER:--undefined=__wrap_strcoll LINKER:--undefined=__wrap_luaL_register)
-kvorum_without_lto(lua/lua_math.cc lua/lua_numbers.cc lua/lua_work.cc)
 kvorum_inline_more(kvorum_store)

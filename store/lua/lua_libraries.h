@@ -8,10 +8,8 @@
 #include <cstdint>
 #include <string_view>
 
-// Lua is built as C++: its errors are exceptions, and objects on the way are destroyed.
-#include <lua5.1/lua.hpp>
-
 #include "store/keyspace/feature.h"
+#include "store/lua/lua_hooks.h"
 #include "store/lua/lua_region.h"
 
 namespace kvorum::store {

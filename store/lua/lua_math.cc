@@ -14,11 +14,8 @@
 #include "store/lua/lua_redis.h"
 #include "store/lua/script_intent.h"
 
-// Lua's operator ^ calls the C library's pow; the linker sends it here (store/CMakeLists.txt).
-extern "C" double __wrap_pow(double x, double y);   // NOLINT(readability-identifier-naming)
-extern "C" double __wrap_pow(double x, double y) {  // NOLINT(readability-identifier-naming)
-  return kvorum::store::SamePow(x, y);
-}
+// Lua's operator ^ calls this instead of the C library's pow (cmake/lua_hooks.cmake).
+extern "C" double LuaPow(double x, double y) { return kvorum::store::SamePow(x, y); }
 
 namespace kvorum::store {
 

@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "base/truncate.h"
+#include "store/lua/lua_hooks.h"
 #include "store/lua/lua_libraries.h"
-#include "store/lua/lua_wrap.h"
 
 namespace kvorum::store {
 namespace {
@@ -66,15 +66,15 @@ int PrintOne(char* out, size_t room, const char* format, va_list argument) {
 // NOLINTBEGIN(misc-use-internal-linkage): the linker needs them
 
 // Every library function gets its numbers from these two, ours too.
-KV_WRAP(lua_Number, NumberAt, "lua_tonumber", (lua_State * lua, int at)) {
+KV_LUA_HOOK(lua_Number, NumberAt, lua_tonumber, (lua_State * lua, int at)) {
   return last_number = WithSameNan(RealNumberAt(lua, at));
 }
 
-KV_WRAP(lua_Integer, IntegerAt, "lua_tointeger", (lua_State * lua, int at)) {
+KV_LUA_HOOK(lua_Integer, IntegerAt, lua_tointeger, (lua_State * lua, int at)) {
   return TruncateTo<lua_Integer>(RealNumberAt(lua, at));
 }
 
-// Takes the place of the fortified sprintf in Lua's library only (cmake/lua.cmake).
+// Takes the place of sprintf in Lua's library, with the parameters of its fortified form.
 extern "C" int LuaSprintf(char* out, int /*flag*/, size_t room, const char* format, ...) {
   // Lua's buffers hold every result, also where the compiler does not know their size.
   constexpr size_t kMostBytes = 512;
@@ -86,7 +86,8 @@ extern "C" int LuaSprintf(char* out, int /*flag*/, size_t room, const char* form
 }
 
 // With two bad arguments, these functions must complain about the same one everywhere.
-KV_WRAP(void, Library, "luaL_register", (lua_State * lua, const char* name, const luaL_Reg* all)) {
+KV_LUA_HOOK(void, Library, luaL_register,
+            (lua_State * lua, const char* name, const luaL_Reg* all)) {
   std::vector<luaL_Reg> functions;
   for (; all->name != nullptr; ++all) {
     functions.push_back(*all);

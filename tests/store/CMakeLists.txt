@@ -29,6 +29,7 @@ kvorum_test(store_test
     list_test.cc
     limits_test.cc
     lua_holes_test.cc
+    lua_check_test.cc
     lua_json_test.cc
     lua_test.cc
     machine_test.cc
