@@ -1,15 +1,19 @@
 cmake_minimum_required(VERSION 3.22)
 project(kvorum VERSION 0.7.0 LANGUAGES C CXX)
 
+if(NOT CMAKE_BUILD_TYPE)
+  set(CMAKE_BUILD_TYPE Release CACHE STRING "Release, RelWithDebInfo or Debug" FORCE)
+endif()
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 
-option(KVORUM_WERROR "Treat warnings as errors" ON)
-option(KVORUM_TESTS "Build the tests" ON)
-option(KVORUM_BENCHMARKS "Build the benchmarks" ON)
+option(KVORUM_DEVELOPER "The habits of the presets: tests, benchmarks, -Werror, clang for test cases" OFF)
+option(KVORUM_WERROR "Treat warnings as errors" ${KVORUM_DEVELOPER})
+option(KVORUM_TESTS "Build the tests" ${KVORUM_DEVELOPER})
+option(KVORUM_BENCHMARKS "Build the benchmarks" ${KVORUM_DEVELOPER})
 option(KVORUM_FUZZ "Build the libFuzzer targets of tests/fuzz (clang only)" OFF)
 set(KVORUM_SANITIZE "" CACHE STRING "Sanitizers, for example address,undefined or thread")
 

@@ -73,7 +73,7 @@ endfunction()
 # half of g++'s time, and the objects of both can be linked. ccache exchanges the compiler.
 find_program(KVORUM_QUICK_CXX clang++-19)
 function(kvorum_compile_quickly name)
-  if(NOT (KVORUM_QUICK_CXX AND CCACHE_PROGRAM IN_LIST CMAKE_CXX_COMPILER_LAUNCHER)
+  if(NOT (KVORUM_DEVELOPER AND KVORUM_QUICK_CXX AND CCACHE_PROGRAM IN_LIST CMAKE_CXX_COMPILER_LAUNCHER)
      OR NOT CMAKE_BUILD_TYPE STREQUAL "Release" OR CMAKE_CROSSCOMPILING OR KVORUM_SANITIZE)
     return()
   endif()

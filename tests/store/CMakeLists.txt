@@ -2,6 +2,16 @@ kvorum_library(store_fixture COLD
   SOURCES fixture.cc moving_slots.cc printable.cc
   LINK kvorum_store GTest::gtest)
 
+# One test compares store/lua/lua_json.cc with the original library.
+find_library(LUA_CJSON_LIBRARY liblua5.1-cjson.a)
+if(LUA_CJSON_LIBRARY)
+  set(cjson_test lua_json_test.cc)
+  set(cjson_library ${LUA_CJSON_LIBRARY})
+elseif(DEFINED ENV{CI} AND KVORUM_DEVELOPER)
+  kvorum_need(LUA_CJSON_LIBRARY lua-cjson lua-cjson-dev)
+else()
+  message(STATUS "The comparison with lua-cjson is skipped, because that library is missing")
+endif()
 kvorum_test(store_test
   SOURCES
     acked_trim_test.cc
@@ -30,7 +40,7 @@ kvorum_test(store_test
     limits_test.cc
     lua_holes_test.cc
     lua_check_test.cc
-    lua_json_test.cc
+    ${cjson_test}
     lua_test.cc
     machine_test.cc
     model_test.cc
@@ -54,5 +64,5 @@ kvorum_test(store_test
     migration_test.cc
   LINK
     kvorum_store_fixture
-    ${LUA_CJSON_LIBRARY})
+    ${cjson_library})
 kvorum_knows_source_dir(command_test.cc same_on_every_cpu_test.cc script_test.cc)
