@@ -174,6 +174,12 @@ Result<std::string> RenewCertificate(const PemPair& ca, const std::string& certi
   return PemOf(own) + signer.value().Chain();
 }
 
+std::string OnlyCertificates(const std::string& pem) {
+  std::string certificates;
+  for (const OwnedX509& one : ReadBundle(pem)) certificates += PemOf(one.get());
+  return certificates;
+}
+
 bool HasSigned(const PemPair& ca, const std::string& certificate) {
   const Result<Signer> signer = SignerOf(ca);
   const std::vector<OwnedX509> chain = ReadBundle(certificate);

@@ -32,4 +32,7 @@ Result<std::string> RenewCertificate(const PemPair& ca, const std::string& certi
 // Whether the key of `ca` has signed `certificate`, and can sign more.
 [[nodiscard]] bool HasSigned(const PemPair& ca, const std::string& certificate);
 
+// Without any private key that the text has too.
+[[nodiscard]] std::string OnlyCertificates(const std::string& pem);
+
 }  // namespace kvorum::server

@@ -144,7 +144,9 @@ void NodeTemplate::ChooseCa(const TlsChannel& leader) {
   disk::PosixFiles files("");
   if (const auto trusted = disk::ReadWhole(files, job_.arguments().Option("--cacert"));
       trusted.ok())
-    cluster_files_["ca.crt"] = trusted.value();
+    cluster_files_["ca.crt"] = trusted.value().find("PRIVATE KEY") == std::string::npos
+                                   ? trusted.value()
+                                   : OnlyCertificates(trusted.value());
 }
 
 // Empty: the folder is complete.
