@@ -61,8 +61,8 @@ void Linsert(Call& call) {
 // Removes the first `most` elements that are equal to `element`. Returns how many there were.
 size_t RemoveFromLeft(const Call& call, ListValue& list, std::string_view element, size_t most) {
   size_t removed = 0;
-  size_t rank = 0;
-  for (auto at = list.Begin(); !at.AtEnd() && removed < most;) {
+  size_t rank = list.RankOf(element);
+  for (auto at = list.At(rank); !at.AtEnd() && removed < most;) {
     if (*at != element) {
       at.Next();
       ++rank;

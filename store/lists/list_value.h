@@ -34,6 +34,12 @@ class ListValue final : public CollectionOf<ListValue> {
   [[nodiscard]] Cursor Begin() const { return elements_.Begin(); }
   // The element number `rank`, or the end.
   [[nodiscard]] Cursor At(size_t rank) const { return elements_.At(rank); }
+  // The rank of the first equal element, or size().
+  [[nodiscard]] size_t RankOf(std::string_view element) const {
+    const Cursor at =
+        elements_.FindFromFront([element](std::string_view one) { return one == element; });
+    return at.AtEnd() ? size() : elements_.RankOf(at);
+  }
   // The list must not be empty.
   [[nodiscard]] std::string_view Last(ListEnd end) const;
 
