@@ -160,6 +160,7 @@ compat:         ##tests test client, queue and lock libraries, and the Helm char
 	@python3 tests/compat/failover.py build/release/bin/kvorum-server
 	@python3 tests/compat/with_newer_servers.py build/release/bin/kvorum-server
 	@python3 tests/compat/valkey_cli_test.py build/release/bin/kvorum-server
+	@python3 tests/compat/container_test.py build/release/bin/kvorum-server
 	@python3 tests/compat/helm_test.py build/release/bin
 	@python3 tests/compat/offsite_backup_test.py build/release/bin
 

@@ -1,0 +1,5 @@
+module kvorum.dev/compat
+
+go 1.26
+
+require github.com/valkey-io/valkey-go v1.0.80
