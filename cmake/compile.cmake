@@ -69,6 +69,13 @@ function(kvorum_optimize_less name)
   target_compile_options(${name} PRIVATE $<$<CONFIG:Release>:-O1>)
 endfunction()
 
+# kvorum_ordinary_level(<option> <target> ...): the optimized build (profile.cmake) keeps its level.
+function(kvorum_ordinary_level option)
+  if(NOT KVORUM_PROFILE)
+    set_property(TARGET ${ARGN} APPEND PROPERTY COMPILE_OPTIONS $<$<CONFIG:Release>:${option}>)
+  endif()
+endfunction()
+
 # For test cases, which take longer to compile than to run. clang without optimization needs less than
 # half of g++'s time, and the objects of both can be linked. ccache exchanges the compiler.
 find_program(KVORUM_QUICK_CXX clang++-19)
@@ -100,16 +107,20 @@ function(kvorum_inline_more name)
 endfunction()
 
 # kvorum_library(<folder> [COLD] SOURCES ... LINK ... PRECOMPILED ...): the only target of a folder.
-# COLD: its speed does not matter, see kvorum_optimize_less.
+# COLD: its speed does not matter, see kvorum_optimize_less. HEADERS <target>: it uses the precompiled
+# headers of that target.
 function(kvorum_library name)
-  cmake_parse_arguments(ARG "COLD" "" "SOURCES;LINK;PRECOMPILED" ${ARGN})
+  cmake_parse_arguments(ARG "COLD" "HEADERS" "SOURCES;LINK;PRECOMPILED" ${ARGN})
   add_library(kvorum_${name} STATIC ${ARG_SOURCES})
   kvorum_units(kvorum_${name} ${ARG_SOURCES})
   target_link_libraries(kvorum_${name} PUBLIC kvorum_options ${ARG_LINK})
   if(ARG_COLD)
     kvorum_optimize_less(kvorum_${name})
   endif()
-  kvorum_precompile(kvorum_${name} kvorum_common_headers ${ARG_PRECOMPILED})
+  if(NOT ARG_HEADERS)
+    set(ARG_HEADERS kvorum_common_headers)
+  endif()
+  kvorum_precompile(kvorum_${name} ${ARG_HEADERS} ${ARG_PRECOMPILED})
 endfunction()
 
 # kvorum_program(<name> [COLD] SOURCES ... LINK ...): an executable that is not a test.

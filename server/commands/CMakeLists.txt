@@ -1,6 +1,7 @@
 list(APPEND KVORUM_COMMON_NAMES Doctor Info MyId Nodes Replicas WriteEntry kFlags kFlagsAdmin
   kSubcommands)
-kvorum_library(commands
+list(APPEND KVORUM_OVERLOADED_NAMES TextOf)
+kvorum_library(commands HEADERS kvorum_node_headers
   SOURCES
     acl.cc backup.cc client.cc client_filter.cc cluster.cc config.cc connection.cc diagnosis.cc
     digest.cc divide.cc events.cc families.cc hotkeys.cc info.cc introspection.cc join.cc

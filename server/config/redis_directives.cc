@@ -363,29 +363,37 @@ std::string Store(const Row& row, Config& config, Words words) {
   return {};
 }
 
+std::string ValueOfRow(const Row& row, const Config& config) {
+  const auto found = config.knobs.find(row.name);
+  return found == config.knobs.end() ? std::string(row.by_default) : found->second;
+}
+
+// There are hundreds of rows, so only these two calls are compiled for each.
 template <size_t kAt>
-Directive DirectiveOf() {
-  constexpr const Row& kRow = kRows[kAt];
-  Directive directive{kRow.name, kRow.reason.why, nullptr, nullptr};
-  directive.set = [](Config& config, Words words) { return Store(kRows[kAt], config, words); };
-  directive.get = [](const Config& config) {
-    const auto found = config.knobs.find(kRows[kAt].name);
-    return found == config.knobs.end() ? std::string(kRows[kAt].by_default) : found->second;
-  };
+constexpr Directive kAccessors{
+    .set = [](Config& config, Words words) { return Store(kRows[kAt], config, words); },
+    .get = [](const Config& config) { return ValueOfRow(kRows[kAt], config); }};
+
+Directive DirectiveOf(const Row& row, Directive directive) {
+  directive.name = row.name;
+  directive.doc = row.reason.why;
   // CONFIG SET takes the value that this server has anyway, and explains why it refuses others.
-  directive.runtime = !IsText(kRow) || kRow.reason.fate == Fate::kDiffers;
-  directive.list = IsText(kRow);
-  directive.secret = kRow.secret;
-  directive.adds = kRow.values.most == kLines.most;
-  directive.old_name = kRow.old_name;
-  directive.fate = kRow.reason.fate;
-  directive.why = kRow.reason.why;
+  directive.runtime = !IsText(row) || row.reason.fate == Fate::kDiffers;
+  directive.list = IsText(row);
+  directive.secret = row.secret;
+  directive.adds = row.values.most == kLines.most;
+  directive.old_name = row.old_name;
+  directive.fate = row.reason.fate;
+  directive.why = row.reason.why;
   return directive;
 }
 
 template <size_t... kAt>
 std::vector<Directive> AllOf(std::index_sequence<kAt...> /*all*/) {
-  return {DirectiveOf<kAt>()...};
+  std::vector<Directive> all;
+  for (const Directive* const accessors : {&kAccessors<kAt>...})
+    all.push_back(DirectiveOf(kRows[all.size()], *accessors));
+  return all;
 }
 
 // ---- rows with a grammar of their own -----------------------------------------------------------

@@ -1,5 +1,5 @@
-list(APPEND KVORUM_COMMON_NAMES kComplainEveryUs kEvents kReadBytes)
-kvorum_library(net
+list(APPEND KVORUM_COMMON_NAMES kComplainEveryUs kEvents kReadBytes PieceKind)
+kvorum_library(net HEADERS kvorum_node_headers
   SOURCES
     audit_file.cc audit_output.cc disk_reserve.cc
     blocking_client.cc bootstrap_listener.cc busy_beat.cc client_listener.cc clocks.cc connection.cc

@@ -1,6 +1,17 @@
 # The path of every request.
 set(KVORUM_HOT_SOURCES "^(session|dispatch|execute|push|audit)/")
-kvorum_library(node
+set(KVORUM_COLD_SOURCES "^(admission|backup/|cluster/|context/|edits/|migration/|redis_sync/|topology/(rejoin|shard_[gs]))")
+# Most edits are in this folder, and each compiles a whole unit again.
+set(KVORUM_UNIT_SOURCES 24)
+list(APPEND KVORUM_COMMON_NAMES kSecondUs kLookEveryUs PieceKind)
+
+# Parsing the node's headers takes several seconds, so this folder and its users share the result.
+add_library(kvorum_node_headers OBJECT ${PROJECT_SOURCE_DIR}/cmake/precompiled.cc)
+target_link_libraries(kvorum_node_headers PRIVATE kvorum_replica kvorum_config)
+target_precompile_headers(kvorum_node_headers PRIVATE ${KVORUM_COMMON_HEADERS} <server/node/node.h>
+  <server/node/session/sessions.h> <server/node/cluster/neighbours.h>)
+
+kvorum_library(node HEADERS kvorum_node_headers
   SOURCES
     admission.cc node.cc node_peers.cc
     dispatch/abandoned.cc dispatch/busy_clients.cc dispatch/dispatcher.cc dispatch/farewell.cc

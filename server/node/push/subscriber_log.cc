@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "resp/format.h"
+#include "store/command/opcode.h"
 #include "store/entry/exec.h"
 #include "store/keyspace/function_libraries.h"
 
