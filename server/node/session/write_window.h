@@ -52,7 +52,7 @@ class WriteWindow {
   static constexpr Nanos kRefillNs = 15'000'000;
   static constexpr Nanos kBurstNs = 4'000'000;
 
-  [[nodiscard]] Nanos Slack() const { return is_wide_ ? kWideSlackNs + latency_ / 4 : kSlackNs; }
+  [[nodiscard]] Nanos Slack() const { return is_wide_ ? kWideSlackNs + latency_ : kSlackNs; }
   [[nodiscard]] Nanos Excess() const { return open_ - newest_ - latency_ - Slack(); }
   // The pace is a little faster than the execution, so that the window fills.
   static Nanos Paced(Nanos cost) { return cost * 3 / 4; }
