@@ -13,7 +13,7 @@ from neighbours.targets import Address
 Kind = Literal["set", "read", "write"]
 
 # Without the INCR, the script would change nothing, and a server would not have to log it.
-WRITE_SCRIPT = "redis.call('LREM', KEYS[1], 1, ARGV[1]) return redis.call('INCR', KEYS[2])"
+WRITE_SCRIPT = "local count = redis.call('INCR', KEYS[2]) redis.call('LPOS', KEYS[1], ARGV[1]) return count"
 LIST, COUNTER, MISSING = "{greedy}list", "{greedy}count", "job-missing"
 ELEMENTS_PER_PUSH = 10_000
 CALIBRATION_ELEMENTS = 200_000
