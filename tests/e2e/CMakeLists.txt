@@ -107,7 +107,7 @@ set_tests_properties(${timing_tests} observability_test PROPERTIES DEPENDS "${ot
 # simulation. All other tests of this folder get the label "extended", for `make test-all` and CI.
 get_property(extended DIRECTORY PROPERTY TESTS)
 list(REMOVE_ITEM extended
-  auto_id_test backup_test clients_test configuration_test durability_test groups_test membership_test
+  clients_test configuration_test durability_test groups_test membership_test
   queues_test restore_test tls_test users_test
   commands_page interface_test judge_rights list_skips_test metrics_page reference_pages_test)
 set_property(TEST ${extended} APPEND PROPERTY LABELS extended)
