@@ -21,13 +21,18 @@ namespace {
 
 constexpr int64_t kLastSlot = store::kSlots - 1;
 
-// An empty host tells a client to use the one that it has connected to. go-redis does not know that
-// rule, but treats a loopback address in this way.
+// Only the client knows whether it has come through a port mapping. These libraries replace an
+// empty host by the one that they have connected to, and go-redis does that with a loopback
+// address. Others, such as ioredis, fail with an empty host.
 std::string HostFor(const LocalCall& call, const Shard::Member& member) {
-  const bool is_unknown =
-      call.session.reached_host == "" && member.id == call.node.config().node_id;
-  return is_unknown && !call.session.library_name.starts_with("go-redis") ? ""
-                                                                          : member.address.host;
+  const Session& client = call.session;
+  if (!client.reached_host || client.from_loopback) return member.address.host;
+  const std::string_view library = client.library_name;
+  if (library.starts_with("go-redis")) return "127.0.0.1";
+  for (const std::string_view name : {"Glide", "Lettuce", "redis-py", "rueidis", "SE.Redis"}) {
+    if (library.starts_with(name)) return "";
+  }
+  return library == "valkey" ? "" : member.address.host;  // valkey-go
 }
 
 void Slots(LocalCall& call) {

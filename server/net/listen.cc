@@ -226,7 +226,8 @@ std::optional<std::string> ReachedHost(const Config& config, int socket) {
   if (host == "::1" && (binds("127.0.0.1") || binds("0.0.0.0") || binds("*"))) return std::nullopt;
   static const LocalNetworks kNetworks = [] {
     std::ifstream routes("/proc/net/route");
-    return LocalNetworks(routes);
+    return LocalNetworks(
+        routes, ::access("/.dockerenv", F_OK) == 0 || ::access("/run/.containerenv", F_OK) == 0);
   }();
   return binds(host) || kNetworks.IsDirect(As<tcp::endpoint>(remote).address().to_string(), host)
              ? host

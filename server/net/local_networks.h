@@ -14,7 +14,7 @@ namespace kvorum::server {
 class LocalNetworks {
  public:
   // `routes` has the format of /proc/net/route.
-  explicit LocalNetworks(std::istream& routes);
+  LocalNetworks(std::istream& routes, bool is_container);
 
   // Both are hosts of one connection, in numbers.
   [[nodiscard]] bool IsDirect(const std::string& remote, const std::string& local) const;
@@ -27,6 +27,7 @@ class LocalNetworks {
     uint32_t mask = 0;
   };
   std::vector<Row> rows_;
+  bool is_container_;
 };
 
 }  // namespace kvorum::server
