@@ -83,6 +83,12 @@ class Clients(unittest.TestCase):
     def test_from_the_host_to_the_containers_address(self):
         self.start(on_host=True)
         with self.redis_on_the_same_port():
+            # The node cannot tell this from a port mapping, so the other libraries need cluster-announce-ip.
+            self.assert_writes_arrive(INSIDE, ("redis-py", "glide", "go-redis", "rueidis", "lettuce"))
+
+    def test_from_the_host_to_an_announced_address(self):
+        self.start("--cluster-announce-ip", INSIDE, on_host=True)
+        with self.redis_on_the_same_port():
             self.assert_writes_arrive(INSIDE, LIBRARIES)
 
     def test_through_a_port_mapping(self):
