@@ -13,6 +13,7 @@
 #include <chrono>
 #include <cstring>
 #include <fstream>
+#include <map>
 #include <thread>
 #include <utility>
 #include "server/config/cluster_nodes.h"
@@ -216,7 +217,7 @@ std::optional<std::string> ReachedHost(const Config& config, int socket) {
       !ReadEnd(::getpeername, socket, remote) || !ReadEnd(::getsockname, socket, local) ||
       local.protocol().family() == AF_UNIX)
     return std::nullopt;
-  const std::string host = As<tcp::endpoint>(local).address().to_string();
+  std::string host = As<tcp::endpoint>(local).address().to_string();
   const auto binds = [&config](const std::string& address) {
     return std::ranges::count(config.bind, address) +
                std::ranges::count(config.bind, "-" + address) >
@@ -224,14 +225,17 @@ std::optional<std::string> ReachedHost(const Config& config, int socket) {
   };
   // Not all clients can parse an IPv6 address.
   if (host == "::1" && (binds("127.0.0.1") || binds("0.0.0.0") || binds("*"))) return std::nullopt;
-  static const LocalNetworks kNetworks = [] {
+  // A network that is attached later brings a new local address.
+  static std::map<std::string, LocalNetworks> by_host;
+  if (binds(host) || host.starts_with("127.")) return host;
+  if (!by_host.contains(host)) {
     std::ifstream routes("/proc/net/route");
-    return LocalNetworks(
-        routes, ::access("/.dockerenv", F_OK) == 0 || ::access("/run/.containerenv", F_OK) == 0);
-  }();
-  return binds(host) || kNetworks.IsDirect(As<tcp::endpoint>(remote).address().to_string(), host)
-             ? host
-             : "";
+    by_host.try_emplace(
+        host, routes,
+        ::access("/.dockerenv", F_OK) == 0 || ::access("/run/.containerenv", F_OK) == 0);
+  }
+  return by_host.at(host).IsDirect(As<tcp::endpoint>(remote).address().to_string(), host) ? host
+                                                                                          : "";
 }
 
 Preamble PreambleOf(const Config& config, int socket, PortKind kind, bool tls) {

@@ -24,7 +24,7 @@ LocalNetworks::LocalNetworks(std::istream& routes, bool is_container)
 // container from the container's own address. Port mappings are rare with IPv6.
 bool LocalNetworks::IsDirect(const std::string& remote, const std::string& local) const {
   in_addr address{};
-  if (local.starts_with("127.") || ::inet_pton(AF_INET, remote.c_str(), &address) != 1) return true;
+  if (::inet_pton(AF_INET, remote.c_str(), &address) != 1) return true;
   if (std::ranges::count(rows_, address.s_addr, &Row::gateway) > 0) return false;
   if (!is_container_) return true;
   return remote != local && std::ranges::any_of(rows_, [&address](const Row& row) {

@@ -15,7 +15,6 @@ TEST(LocalNetworks, OnlyANeighbourHasCertainlyUsedNoPortMapping) {
       "eth0\t000011AC\t00000000\t0001\t0\t0\t0\t0000FFFF\t0\t0\t0\n");
   const LocalNetworks networks(routes, /*is_container=*/true);
   EXPECT_TRUE(networks.IsDirect("172.17.5.3", "172.17.0.2"));
-  EXPECT_TRUE(networks.IsDirect("127.0.0.1", "127.0.0.2"));
   EXPECT_TRUE(networks.IsDirect("fd00::3", "fd00::2"));
   for (const char* const remote : {"172.17.0.1", "172.17.0.2", "192.168.65.1"})
     EXPECT_FALSE(networks.IsDirect(remote, "172.17.0.2")) << remote;
