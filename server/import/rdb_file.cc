@@ -79,7 +79,7 @@ class RdbFile {
       case Mark::kEnd:
         return false;
       case Mark::kDatabase:
-        database_ = Database(Length());
+        selected_ = Length();
         break;
       case Mark::kDeadlineSeconds:
         deadline_ = UnixMs{Reader(in_.Take(4)).U32()} * 1000;
@@ -138,7 +138,9 @@ class RdbFile {
     key_ = String();
     const std::string deadline = deadline_ ? std::to_string(std::max<UnixMs>(*deadline_, 1)) : "0";
     const bool expires = std::exchange(deadline_, std::nullopt).has_value();
-    const bool is_wanted = out_.sink().WantsKey(database_, key_);
+    const bool is_wanted = out_.sink().WantsKey(
+        static_cast<uint8_t>(std::min<uint64_t>(selected_, store::kDatabases)), key_);
+    if (is_wanted) database_ = Database(selected_);
     if (type == RdbType::kString && is_wanted) {
       const std::string_view value = String();
       return expires ? Add({"SET", key_, value, "PXAT", deadline}) : Add({"SET", key_, value});
@@ -378,6 +380,7 @@ class RdbFile {
   SourceBytes& in_;
   PieceWriter& out_;
   uint16_t version_ = 0;
+  uint64_t selected_ = 0;  // may not exist here
   uint8_t database_ = 0;
   uint8_t stream_database_ = 0;
   std::optional<UnixMs> deadline_;  // of the next key

@@ -61,8 +61,8 @@ Status ExportRdb(const ToolArguments& arguments) {
   store::RdbWriter writer(form);
   std::string missing;
   const store::Glob pattern(arguments.Option("--match", "*"));
-  const KeyFilter filter = [&pattern](uint8_t /*database*/, std::string_view key) {
-    return key.empty() || pattern.Matches(key);
+  const KeyFilter filter = [&](uint8_t /*database*/, std::string_view key) {
+    return !arguments.options.contains("--match") || pattern.Matches(key);
   };
   for (const std::string& source : sources.value()) {
     const auto state = LoadState(source, point.value(), filter);

@@ -203,7 +203,7 @@ Status RestoreKeysIn(const std::string& source, const RecoveryPoint& point, KeyC
   const store::Glob pattern(choice.pattern);
   const auto state = LoadState(source, point, [&](uint8_t database, std::string_view key) {
     return (choice.databases >> database & 1) != 0 && choice.slots.Has(store::SlotOf(key)) &&
-           (key.empty() || pattern.Matches(key));
+           (choice.pattern == "*" || pattern.Matches(key));
   });
   if (!state.ok()) return state.status();
   if (state.value()->import().hides_data())

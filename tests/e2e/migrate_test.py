@@ -69,6 +69,10 @@ class Migrate(unittest.TestCase):
         self.run_program(*restore, "--match", "k*")
         self.assertEqual(self.client("KEYS", "*"), [b"k"])
         self.run_program(TOOL, "export", path, path.with_name("part.rdb"), "--match", "k*")
+        path.write_bytes(b"REDIS0014\x00\x01l\x01v\xfe\x14\x00\x01m\x01v\xff" + bytes(8))
+        self.assertIn("database 20", self.run_program(*restore, code=1))
+        self.run_program(*restore, "--db", "0")
+        self.assertEqual(self.client("MGET", "l", "m"), [b"v", None])
 
     def test_module_data_outside_of_keys_are_named(self):
         path = Path(self.enterContext(tempfile.TemporaryDirectory()), "dump.rdb")
