@@ -46,6 +46,13 @@ TEST_F(ClientBuffers, IdleClientsTogetherKeepA64thOfTheMemory) {
   EXPECT_EQ(group.at(leader).node().sessions().memory().bytes(), 0U);
 }
 
+TEST_F(ClientBuffers, AWorkerIsReadAgainAfterItsTimeoutWhileMemoryIsShort) {
+  const Client worker = At(leader);
+  EXPECT_EQ(worker.Patiently("BLPOP jobs 0.01"), "*-1\r\n");
+  worker.socket.session->throttled = true;
+  EXPECT_TRUE(worker.socket.session->WantsInput(kJobBytes));
+}
+
 TEST_F(ClientBuffers, AReadBetweenWritesIsAnsweredWhileExpiredFieldsAreLeft) {
   const Client client = At(leader);
   client("HSET 1 name n token t\nHPEXPIRE 1 50 FIELDS 1 token");

@@ -371,7 +371,8 @@ struct Session {
   }
   // The client reads its replies, and this node still has work to do with what it has read.
   [[nodiscard]] bool WaitsForNode() const {
-    return stall != Stall::kWait && unread_since == 0 && (input_waits || queue.in_flight() > 0);
+    return stall != Stall::kWait && unread_since == 0 &&
+           ((input_waits && HasWork()) || queue.in_flight() > 0);
   }
   // Whether the socket should be read. A client that waits is always read, as in Redis: the end of
   // its stream comes behind everything that it has sent, and says that it waits no more.
