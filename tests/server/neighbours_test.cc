@@ -236,6 +236,16 @@ TEST_F(Admitting, ANewConnectionsCheapWritesTakeOneRoundTrip) {
   EXPECT_TRUE(RunUntil([&] { return client.IsDone(); }, 45'000));
 }
 
+TEST_F(Admitting, AClientWithOneShortRequestCountsAsLight) {
+  Start({Via::kLeader, SlowWrite(1'000), 400});
+  LoadedClient& light = Start({.request = Always({"SET", "{b}k", std::string(60'000, 'v')})});
+  RunFor(kOneSecond);
+  light.longest_round = 0;
+  RunFor(kOneSecond / 2);
+  EXPECT_GT(light.longest_round, 0);
+  EXPECT_LE(light.longest_round, 10'000);
+}
+
 TEST_F(Admitting, CostsAreLearnedForNewScriptsAndForEachKindOfTransaction) {
   int scripts = 0;
   const auto unique = [&] {

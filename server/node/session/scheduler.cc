@@ -43,10 +43,21 @@ Session* Scheduler::VisitNext(Resource resource) {
   return &session;
 }
 
+// A client with one short request at a time counts as light, but only beside heavier ones. A load
+// of such clients alone keeps its throughput.
+void Scheduler::NoteWeight(Session& session, Nanos cost) {
+  Micros& heavy_until = session.account.heavy_until;
+  if (cost >= kQuantumNs || session.queue.in_flight() > 0 || !session.Unparsed().empty()) {
+    has_heavy_until_ = heavy_until = now_ + kHeavyLastsUs;
+  } else if (has_heavy_until_ <= now_) {
+    heavy_until = now_ + 1;
+  }
+}
+
 bool Scheduler::AdmitHeavy(Session& session, Resource resource, Nanos cost) {
   Allowance& allowance = allowances_[static_cast<size_t>(resource)];
   FairQueue& queue = QueueOf(resource);
-  session.account.heavy_until = now_ + kHeavyLastsUs;
+  NoteWeight(session, cost);
   if (allowance.quantum <= 0 && !(queue.empty() && IsFree(resource))) {
     queue.Join(session, cost, allowance.is_charged, around_.now().boot_us);
     session.account.has_waited_for_log |= resource == Resource::kLog;
@@ -68,7 +79,7 @@ void Scheduler::NoteTimedRun(Session& session, const RequestCost& expected, Micr
   const Nanos charged = model_.Learn(session.account.costs, expected, measured);
   if (&session != visited_) return;
   Allowance& allowance = allowances_[static_cast<size_t>(Resource::kTurn)];
-  if (charged > kLightNs) session.account.heavy_until = now_ + kHeavyLastsUs;
+  if (charged > kLightNs) NoteWeight(session, charged);
   const Nanos excess = measured - expected.ns;
   turn_left_ -= excess;
   (allowance.is_charged ? allowance.quantum : allowance.light) -= excess;

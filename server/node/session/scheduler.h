@@ -107,6 +107,7 @@ class Scheduler {
     return queues_[static_cast<size_t>(resource)];
   }
   [[nodiscard]] bool IsFree(Resource resource) const;
+  void NoteWeight(Session& session, Nanos cost);
   bool AdmitHeavy(Session& session, Resource resource, Nanos cost);
   void NoteTimedRun(Session& session, const RequestCost& expected, Micros took, size_t reply_bytes);
 
@@ -115,6 +116,7 @@ class Scheduler {
   std::array<Allowance, 2> allowances_;
   Micros now_ = 0;  // of this turn
   Micros light_seen_at_ = 0;
+  Micros has_heavy_until_ = 0;
   Nanos turn_left_ = 0;
   WriteWindow window_;
   std::array<FairQueue, 2> queues_{FairQueue(Resource::kTurn), FairQueue(Resource::kLog)};
