@@ -7,8 +7,21 @@
 
 #include "server/config/limits.h"
 #include "server/node/session/statistics.h"
+#include "store/users/user.h"
 
 namespace kvorum::server {
+namespace {
+
+// For a user who lacks some rights.
+bool MayKillClients(const Node& node, const Session& session) {
+  if (!session.authenticated || session.login.limits == nullptr) return false;
+  constexpr std::string_view kArgv[] = {"client", "kill"};
+  const store::CommandRow* const row =
+      store::CommandIndex::FindSubcommand(*node.commands().Find(kArgv[0]), kArgv[1]);
+  return !session.login.limits->Check(*row, kArgv, 0);
+}
+
+}  // namespace
 
 void SpareClients::Opened(Connection& connection) {
   connection.session()->spare = Spare::kYes;
@@ -28,7 +41,7 @@ void SpareClients::Opened(Connection& connection) {
     const bool is_senior =
         may_be_operator && !is_silent(client) && &client < &clients_[kSpareClients / 4];
     return std::tuple(session.Owed(), client.connection == &connection, session.spare, is_senior,
-                      may_be_operator, session.last_active);
+                      may_be_operator, MayKillClients(node_, session), session.last_active);
   }));
 }
 
