@@ -348,9 +348,9 @@ Verdict Router::RunWrite(Session& session, const Request& request, const store::
 
 Verdict Router::Propose(Session& session, const Request& request, const store::CommandRow& row) {
   Scheduler& scheduler = sessions_.scheduler();
-  const WriteCost cost{scheduler.Expect(session, Resource::kLog, row, request),
-                       session.queue.new_read_ns()};
   const size_t bytes = request.bytes();
+  const WriteCost cost{scheduler.Expect(session, Resource::kLog, row, request),
+                       session.queue.new_read_ns(), static_cast<uint32_t>(bytes)};
   batches_.MakeRoom(cost.ns());
   if (!batches_.log_has_room() || room_.MustWait(row, request.argv) ||
       room_.MustEvictFor(row, request.argv, request.database, bytes)) {

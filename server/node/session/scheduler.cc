@@ -90,19 +90,19 @@ void Scheduler::NoteTimedRun(Session& session, const RequestCost& expected, Micr
 void Scheduler::NoteProposed(const Session& session, WriteCost& cost) {
   cost.is_in_window =
       &session == visited_ && allowances_[static_cast<size_t>(Resource::kLog)].is_charged;
-  if (cost.is_in_window) window_.Add(cost.ns(), around_.now().boot_us);
+  if (cost.is_in_window) window_.Add(cost.ns(), cost.bytes, around_.now().boot_us);
 }
 
 void Scheduler::NoteApplied(Session& session, const WriteCost& cost, Micros took) {
   session.account.used += took * kNsPerUs;
   const Nanos charged = model_.Learn(session.account.costs, cost.own, took * kNsPerUs);
   if (!cost.is_in_window) return;
-  window_.Remove(cost.ns(), charged + cost.reads_ns);
+  window_.Remove(cost.ns(), cost.bytes, charged + cost.reads_ns);
   QueueOf(Resource::kLog).Charge(session, charged - cost.own.ns);
 }
 
 void Scheduler::NoteLost(const WriteCost& cost) {
-  if (cost.is_in_window) window_.Remove(cost.ns(), 0);
+  if (cost.is_in_window) window_.Remove(cost.ns(), cost.bytes, 0);
 }
 
 void Scheduler::NoteGivenUp(Session& session) {

@@ -27,6 +27,7 @@ inline constexpr Nanos kRequestNs = 400;
 struct WriteCost {
   RequestCost own;
   Nanos reads_ns = 0;  // of the session's earlier reads, which run in the same entry
+  uint32_t bytes = 0;
   bool is_in_window = false;
 
   [[nodiscard]] Nanos ns() const { return own.ns + reads_ns; }

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 
 #include "base/time.h"
 #include "server/node/session/cost_model.h"
@@ -18,7 +19,8 @@ class WriteWindow {
   // in larger steps, because each costs a sync on every node.
   void SetWide(bool is_wide) { is_wide_ = is_wide; }
   [[nodiscard]] bool IsFull() const {
-    return Excess() >= (is_wide_ && was_filled_ ? -kRefillNs : 0);
+    return Excess() >= (is_wide_ && was_filled_ ? -kRefillNs : 0) ||
+           (!is_wide_ && bytes_ >= NarrowBytes());
   }
   // The time from which the pace allows the next write. Commits arrive in groups, and as much must
   // be admitted after each of them.
@@ -27,20 +29,25 @@ class WriteWindow {
     return open_ == 0 ? 0 : (paced_ - Paced(newest_) - burst) / kNsPerUs;
   }
 
-  void Add(Nanos cost, Micros now) {
+  void Add(Nanos cost, size_t bytes, Micros now) {
+    bytes_ += bytes;
     paced_ = std::max(open_ == 0 ? 0 : paced_, now * kNsPerUs) + Paced(cost);
     open_ += cost;
     newest_ = cost;
     was_filled_ = Excess() >= 0;
   }
   // `took`: 0 if the write was lost.
-  void Remove(Nanos cost, Nanos took) {
+  void Remove(Nanos cost, size_t bytes, Nanos took) {
+    bytes_ -= bytes;
     open_ -= cost;
     paced_ += Paced(took - cost);
   }
   // One stall of a disk must not open the window wide.
   void NoteCommit(Micros latency) {
     const Nanos sample = latency * kNsPerUs;
+    // The least of the last thousand commits or more.
+    if (commits_++ % kCommitsPerEpoch == 0) least_ = {commits_ == 1 ? sample : least_[1], sample};
+    least_[1] = std::min(least_[1], sample);
     latency_ = latency_ == 0
                    ? sample
                    : latency_ + (std::min(sample, 2 * latency_ + kSlackNs) - latency_) / 8;
@@ -51,7 +58,13 @@ class WriteWindow {
   static constexpr Nanos kWideSlackNs = 25'000'000;
   static constexpr Nanos kRefillNs = 15'000'000;
   static constexpr Nanos kBurstNs = 4'000'000;
+  static constexpr uint64_t kCommitsPerEpoch = 1024;
 
+  // The usual latency would not do here, because large values raise it themselves.
+  [[nodiscard]] size_t NarrowBytes() const {
+    constexpr Nanos kNsPerByte = 10;
+    return static_cast<size_t>(std::max(Nanos{2} << 20, std::ranges::min(least_) / kNsPerByte));
+  }
   [[nodiscard]] Nanos Slack() const { return is_wide_ ? kWideSlackNs + latency_ : kSlackNs; }
   [[nodiscard]] Nanos Excess() const { return open_ - newest_ - latency_ - Slack(); }
   // The pace is a little faster than the execution, so that the window fills.
@@ -61,6 +74,9 @@ class WriteWindow {
   Nanos newest_ = 0;  // does not count, so that one long write is replicated while another runs
   Nanos latency_ = 0;
   Nanos paced_ = 0;
+  size_t bytes_ = 0;
+  uint64_t commits_ = 0;
+  std::array<Nanos, 2> least_{};  // latencies, in the previous epoch and in this one
   bool is_wide_ = false;
   bool was_filled_ = false;  // by the newest write
 };
