@@ -246,6 +246,37 @@ TEST_F(Admitting, AClientWithOneShortRequestCountsAsLight) {
   EXPECT_LE(light.longest_round, 10'000);
 }
 
+TEST_F(Admitting, HundredsOfShortPipelinesShareATurn) {
+  TestNode& node = NodeFor(Via::kLeader);
+  TestClient& light = node.Connect();
+  Exchange(group(), node, light, "PING\r\n");
+  std::vector<TestClient*> crowd(300);
+  for (TestClient*& client : crowd) {
+    client = &node.Connect();
+    for (int i = 0; i < 50; ++i) node.Push(*client, "PING\r\n");
+  }
+  const auto served = [&crowd] {
+    return std::ranges::count_if(
+        crowd, [](const TestClient* one) { return one->session->commands == 50; });
+  };
+  node.Push(light, "PING\r\n");
+  node.Turn();
+  EXPECT_EQ(light.session->commands, 2U);
+  EXPECT_LT(served(), 100);
+  group().Settle();
+  EXPECT_EQ(served(), 300);
+}
+
+TEST_F(Admitting, LargeValuesFillTheWindowByTheirBytes) {
+  Start({.request = Always({"GET", "{b}light"})});
+  SetRoundTrip(4'000);
+  for (int i = 0; i < 16; ++i)
+    Start({Via::kLeader, Always({"SET", "{b}k", std::string(500'000, 'v')})});
+  const raft::Core& core = NodeFor(Via::kLeader).node().member().core();
+  RunFor(20'000);
+  EXPECT_FALSE(RunUntil([&core] { return core.uncommitted_bytes() > 3'000'000; }, 20'000));
+}
+
 TEST_F(Admitting, CostsAreLearnedForNewScriptsAndForEachKindOfTransaction) {
   int scripts = 0;
   const auto unique = [&] {

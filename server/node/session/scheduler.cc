@@ -13,12 +13,12 @@ constexpr Micros kHeavyLastsUs = 1'000'000;
 }  // namespace
 
 void Scheduler::BeginTurn() {
-  constexpr Micros kLightLastsUs = 250'000;
   constexpr Nanos kShortTurnNs = 100'000;
   constexpr Nanos kLongTurnNs = 3'000'000;
   now_ = around_.now().boot_us;
   const bool has_light = now_ - light_seen_at_ < kLightLastsUs;
   turn_left_ = has_light ? kShortTurnNs : kLongTurnNs;
+  free_left_ = kFreePerTurnNs;
   window_.SetWide(!has_light);
 }
 

@@ -44,13 +44,20 @@ class Scheduler {
     EndVisit();
     visited_ = ServesClient(session.source) && !session.killed() ? &session : nullptr;
     allowances_ = {};
+    const bool is_crowded =
+        free_left_ <= 0 || (!queues_[0].empty() && session.account.heavy_until > now_);
+    if (is_crowded && now_ < has_tiny_until_) allowances_[0].light = kCrowdedLightNs;
+    light_at_start_ = allowances_[0].light;
   }
   // Begins the visit of the next session that waits for the resource. nullptr: none may go now.
   Session* VisitNext(Resource resource);
   void EndVisit() {
-    if (visited_ != nullptr && allowances_[0].light != kLightNs &&
-        visited_->account.heavy_until <= now_) {
+    if (visited_ == nullptr) return;
+    const Nanos used = light_at_start_ - allowances_[0].light;
+    free_left_ -= std::max<Nanos>(used - kCrowdedLightNs, 0);
+    if (used != 0 && visited_->account.heavy_until <= now_) {
       light_seen_at_ = now_;
+      if (used > 0 && used < kCrowdedLightNs) has_tiny_until_ = now_ + kLightLastsUs;
       turn_left_ += kVisitNs;
     }
     visited_ = nullptr;
@@ -91,6 +98,11 @@ class Scheduler {
 
  private:
   static constexpr Nanos kLightNs = 50'000;
+  static constexpr Micros kLightLastsUs = 250'000;
+  // Hundreds of short pipelines add up, so they share this much in each turn. Then only a few
+  // requests of each session skip the queue. This applies only while some client needs no more.
+  static constexpr Nanos kFreePerTurnNs = 500'000;
+  static constexpr Nanos kCrowdedLightNs = 3'000;
   // Many light clients make a turn long, so the others get this much more for each of them.
   static constexpr Nanos kVisitNs = 10'000;
 
@@ -118,7 +130,10 @@ class Scheduler {
   Micros now_ = 0;  // of this turn
   Micros light_seen_at_ = 0;
   Micros has_heavy_until_ = 0;
+  Micros has_tiny_until_ = 0;
   Nanos turn_left_ = 0;
+  Nanos free_left_ = 0;
+  Nanos light_at_start_ = 0;  // of this visit
   WriteWindow window_;
   std::array<FairQueue, 2> queues_{FairQueue(Resource::kTurn), FairQueue(Resource::kLog)};
   CostModel model_;
