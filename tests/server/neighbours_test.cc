@@ -236,14 +236,16 @@ TEST_F(Admitting, ANewConnectionsCheapWritesTakeOneRoundTrip) {
   EXPECT_TRUE(RunUntil([&] { return client.IsDone(); }, 45'000));
 }
 
-TEST_F(Admitting, AClientWithOneShortRequestCountsAsLight) {
-  Start({Via::kLeader, SlowWrite(1'000), 400});
-  LoadedClient& light = Start({.request = Always({"SET", "{b}k", std::string(60'000, 'v')})});
-  RunFor(kOneSecond);
-  light.longest_round = 0;
-  RunFor(kOneSecond / 2);
-  EXPECT_GT(light.longest_round, 0);
-  EXPECT_LE(light.longest_round, 10'000);
+TEST(OneShortRequest, IsServedAsOftenAsATinyOne) {
+  const auto replies_for = [](size_t bytes) {
+    LoadedNodes nodes;
+    nodes.Start({Via::kLeader, LoadedNodes::SlowWrite(1'000), 400});
+    const LoadedClient& light =
+        nodes.Start({.request = LoadedNodes::Always({"SET", "{b}k", std::string(bytes, 'v')})});
+    nodes.RunFor(2 * kOneSecond);
+    return light.replies;
+  };
+  EXPECT_GT(replies_for(60'000), replies_for(10) * 9 / 10);
 }
 
 TEST_F(Admitting, HundredsOfShortPipelinesShareATurn) {
