@@ -20,8 +20,9 @@ SnapshotWriter::SnapshotWriter(SnapshotStore& store, raft::SnapshotMeta meta, st
       file_(std::move(file)) {}
 
 SnapshotWriter::~SnapshotWriter() {
+  if (finished_) return;
   // If it cannot be removed now, the next start removes it.
-  if (!finished_) (void)store_.files_.Remove(temporary_);
+  (void)store_.files_.Remove(temporary_);
   store_.unfinished_bytes_ = 0;
 }
 
@@ -76,6 +77,7 @@ Status SnapshotWriter::Finish() {
   if (!failure_.ok()) return failure_;
   if (Status s = WriteFooter(); !s.ok()) return Latch(std::move(s));
   if (Status s = store_.Publish(temporary_, meta_, offset_); !s.ok()) return Latch(std::move(s));
+  store_.unfinished_bytes_ = 0;
   finished_ = true;
   return Status::Ok();
 }
