@@ -85,6 +85,28 @@ TEST_F(EvictorTest, AKeyThatComesBackIsNoNewcomer) {
   EXPECT_EQ(store_.Run({"EXISTS", "new0"}), "(integer) 1");
 }
 
+TEST_F(EvictorTest, AFollowerContinuesWithTheChoicesOfItsLeader) {
+  constexpr size_t kBatch = 10;
+  Store follower;
+  follower.Configure("maxmemory-policy", "allkeys-lfu");
+  const auto choose = [](Store& store) {
+    std::vector<Victim> victims;
+    EXPECT_TRUE(store.machine().ChooseVictims(SIZE_MAX, kBatch, victims));
+    Words command{"", std::to_string(store.machine().applied().value())};
+    for (const Victim& victim : victims) command.push_back(victim.key);
+    return command;
+  };
+  Rng rng(1);
+  for (size_t i = 0; i < 20 * kRoom; ++i) {
+    const std::string key = Key("k", rng.Below(rng.Below(5 * kRoom) + 1));
+    for (Store* const store : {&store_, &follower}) store->Run({"SET", key, "v", "NX"});
+    if (Keys() <= kRoom) continue;
+    const Words eviction = choose(store_);
+    for (Store* const store : {&store_, &follower}) store->Log(Opcode::kEvict, eviction);
+  }
+  EXPECT_EQ(choose(follower), choose(store_));
+}
+
 // The queue names the database of each key.
 TEST_F(EvictorTest, DatabasesThatChangePlaces) {
   for (size_t i = 0; i < kRoom; ++i) Write(Key("kept", i));
