@@ -25,6 +25,12 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   target_compile_options(kvorum_options INTERFACE -Wno-subobject-linkage)
   # The compiler collects its garbage less often.
   target_compile_options(kvorum_options INTERFACE --param=ggc-min-heapsize=524288)
+  if(CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13 AND CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64")
+    # -O2 implies these. Without them, g++ rejects our precompiled headers at lower levels.
+    set(precompiles "$<NOT:$<BOOL:$<TARGET_PROPERTY:DISABLE_PRECOMPILE_HEADERS>>>")
+    target_compile_options(kvorum_options INTERFACE
+      $<${precompiles}:-munroll-only-small-loops> $<${precompiles}:-mvzeroupper>)
+  endif()
 else()
   target_compile_options(kvorum_options INTERFACE -Wno-gnu-zero-variadic-macro-arguments -Wno-missing-designated-field-initializers)
   # The stable_sort of libstdc++ 12 uses functions that it calls deprecated itself.

@@ -85,7 +85,7 @@ def filter_options(lines: Lines, files: set[str]) -> list[str]:
 
 def commands_for(entry: dict[str, str], sources: list[str], root: pathlib.Path) -> list[dict[str, str]]:
     """The compile commands that cover these sources of an entry: its own, or one for each source."""
-    command = PRECOMPILED.sub("", entry["command"])
+    command = PRECOMPILED.sub("", entry["command"]).replace(" -munroll-only-small-loops", "")
     files = [entry["file"]] if len(sources) > MAX_SINGLE_SOURCES else [str(root / name) for name in sources]
     return [entry | {"file": file, "command": command.replace(entry["file"], file)} for file in files]
 
