@@ -17,14 +17,12 @@ namespace kvorum::server {
 namespace {
 
 Status WriteKeys(const store::Machine& machine, const ToolArguments& arguments,
-                 store::RdbWriter& writer, NewFile& file) {
+                 const KeyFilter& filter, store::RdbWriter& writer, NewFile& file) {
   if (machine.import().hides_data())
     return {StatusCode::kInvalid, "this state contains an unfinished import"};
-  const bool all = !arguments.options.contains("--match");
-  const store::Glob wanted(arguments.Option("--match", "*"));
   Status status;
   machine.ForEachRecord([&](uint8_t database, const store::Record& record) {
-    if (!status.ok() || !(all || wanted.Matches(record.key()))) return;
+    if (!status.ok() || !filter(database, record.key())) return;
     writer.Write(database, record);
     if (writer.newer_key() && arguments.Option("--for").empty()) {
       status = {StatusCode::kInvalid,
@@ -61,13 +59,14 @@ Status ExportRdb(const ToolArguments& arguments) {
   store::RdbWriter writer(form);
   std::string missing;
   const store::Glob pattern(arguments.Option("--match", "*"));
+  const bool takes_all = !arguments.options.contains("--match");
   const KeyFilter filter = [&](uint8_t /*database*/, std::string_view key) {
-    return !arguments.options.contains("--match") || pattern.Matches(key);
+    return takes_all || pattern.Matches(key);
   };
   for (const std::string& source : sources.value()) {
     const auto state = LoadState(source, point.value(), filter);
     if (!state.ok()) return state.status();
-    if (Status status = WriteKeys(*state.value(), arguments, writer, file); !status.ok())
+    if (Status status = WriteKeys(*state.value(), arguments, filter, writer, file); !status.ok())
       return status;
     if (sources.value().size() == 1) missing = MissingSlots(state.value()->group().own.slots);
     if (&source == &sources.value().back()) writer.Finish(state.value()->functions());
