@@ -31,7 +31,7 @@ uint64_t DiskRoom::NextSnapshotBytes(uint64_t logged) const {
 
 // Limits are checked between entries, and a large one grows both the log and the snapshot.
 uint64_t DiskRoom::WithMargin(uint64_t snapshot) const {
-  return snapshot + std::min(3 * largest_write_, snapshot / 2);
+  return snapshot + std::min(WriteMargin(), snapshot / 2);
 }
 
 void DiskRoom::Look(const Demand& demand, std::function<void()> seen) {

@@ -78,7 +78,7 @@ class DiskRoom {
   // A snapshot gives up at half of min-free-disk, so entries must stop above that. One that cannot
   // fit anyway must not keep deletions out.
   [[nodiscard]] bool spent() const {
-    const bool may_fit = running_ && free_ + 3 * largest_write_ >= owed_ + min_free_ / 2;
+    const bool may_fit = running_ && free_ + WriteMargin() >= owed_ + min_free_ / 2;
     return may_fit || !full() ? Left() < reserved() - min_free_ / 4 : free_ < min_free_ / 4;
   }
   [[nodiscard]] bool full() const { return free_ < reserved() && !awaits_cut_; }
@@ -103,6 +103,7 @@ class DiskRoom {
 
  private:
   [[nodiscard]] uint64_t NextSnapshotBytes(uint64_t logged) const;
+  [[nodiscard]] uint64_t WriteMargin() const { return 3 * largest_write_; }
   [[nodiscard]] uint64_t WithMargin(uint64_t snapshot) const;
   [[nodiscard]] uint64_t Left() const { return free_ - std::min(free_, unmeasured_); }
   void Note(const Demand& demand, const disk::SnapshotStore::Room& found);
