@@ -162,7 +162,7 @@ void Describe(auto& io, Is<ForwardReply> auto& m) {
 }
 
 void Describe(auto& io, Is<ForwardClose> auto& m) {
-  io.Kind(4);
+  io.Kind(4, 49, m.may_read);
   io.Varint(m.client);
 }
 

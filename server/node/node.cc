@@ -299,9 +299,12 @@ void Node::InputEnded(Session* session) {
 }
 
 void Node::HungUp(Session* session) {
+  const bool is_news = !session->hung_up;
   if (parts_->abandoned.HungUp(*session)) {
     parts_->carrier.Abandon(*session);
     parts_->relay.Abandon(*session);
+  } else if (is_news && session->account.may_have_timed_out) {
+    parts_->carrier.Deprioritize(*session);
   }
   if (session->blocked != nullptr) parts_->blocked.ClientLeft(*session);
   parts_->relay.HungUp(*session);

@@ -27,7 +27,7 @@ struct Node::PeerHandlers {
     if (own_group) parts.guests.OnForward(from, std::move(forward));
   }
   void operator()(const ForwardClose& close) {
-    if (own_group) parts.guests.OnClose(from, close.client);
+    if (own_group) parts.guests.OnClose(from, close);
   }
   void operator()(const Waiters& news) {
     if (own_group) parts.waiter_queues.OnWaiters(from, news);

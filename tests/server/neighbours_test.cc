@@ -364,6 +364,22 @@ TEST_F(Admitting, AfterTimeoutsShortPipelinesGoFirstAndLongOnesStillAdvance) {
     EXPECT_GT(client->replies, 0U);
 }
 
+TEST_F(Admitting, AShortPipelineIsNotPreferredOnceItsClientMayHaveTimedOut) {
+  for (const Via via : {Via::kLeader, Via::kFollower}) {
+    std::vector<LoadedClient*> clients(20);
+    for (LoadedClient*& client : clients) client = &Start({via, SlowWrite(1'000), 300, 1});
+    LoadedClient& shorter = Start({via, SlowWrite(1'000), 150, 1});
+    RunFor(1'200'000);
+    shorter.node->HalfClose(*shorter.socket);
+    for (LoadedClient* const client : std::span(clients).first(15))
+      client->node->node().Broken(client->socket->session);
+    RunFor(200'000);
+    EXPECT_LT(shorter.replies, 90U);
+    RunFor(3 * kOneSecond);
+    EXPECT_EQ(shorter.replies, 150U) << "it still reads";
+  }
+}
+
 TEST_F(Admitting, SmallerRepliesAndClosingClientsPassSlowReaders) {
   NodeFor(Via::kLeader).config().maxmemory_clients = 4'000'000;
   Ask("SETRANGE {b}large 99999 x");

@@ -127,6 +127,7 @@ TEST(PeerWire, MessagesHaveTheseBytes) {
   const std::pair<PeerMessage, std::string> golden[] = {
       {ForwardReply{7, {{1, true, {Index(5), 6}, "r"}}}, "\3" + eight(7) + "\1\1\1\5\6\1r"},
       {ForwardClose{300}, "\4\xac\2"},
+      {ForwardClose{300, true}, "\x31\xac\2"},
       {StateDigest{Index(5), 9, true}, "\5\5" + eight(9) + "\1"},
       {Published{Index(5), true, "x", "y"}, "\6\5\1\1x\1y"},
       {Busy{}, "\7"},

@@ -70,7 +70,9 @@ struct MessageLevel {
     return busy.term != Term() ? store::kCorrectedLevel : kAny;
   }
   Level operator()(const server::ForwardReply&) const { return kAny; }
-  Level operator()(const server::ForwardClose&) const { return kAny; }
+  Level operator()(const server::ForwardClose& close) const {
+    return close.may_read ? store::kDroppedForwardsLevel : kAny;
+  }
   Level operator()(const server::StateDigest&) const { return kAny; }
   Level operator()(const server::FeatureAbility&) const { return kAny; }
   Level operator()(const server::KeyUses&) const { return kAny; }

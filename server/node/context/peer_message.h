@@ -80,6 +80,7 @@ struct ForwardReply {
 // The client is gone.
 struct ForwardClose {
   uint64_t client = 0;
+  bool may_read = false;  // it has probably timed out, but may only have half-closed
 };
 
 // A hash of a part of the state behind the entry at `index`

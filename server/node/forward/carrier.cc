@@ -441,11 +441,20 @@ void Carrier::Forget(const Session& session) {
   if (session.forwarding.has_forwarded_ && (linked || session.Owed())) gone_.push_back(session.id);
 }
 
+bool Carrier::LeaderHeedsClose(const Session& session) const {
+  return !around_.member().core().IsLeader() && session.forwarding.has_forwarded_ &&
+         session.queue.destination().kind == Destination::Kind::kThisShard &&
+         around_.machine().feature_level() >= store::kDroppedForwardsLevel;
+}
+
+void Carrier::Deprioritize(const Session& session) {
+  const NodeId leader = around_.member().core().leader();
+  if (session.Owed() && LeaderHeedsClose(session) && around_.wire().IsConnected(leader))
+    around_.wire().SendToPeer(leader, ForwardClose{.client = session.id, .may_read = true});
+}
+
 void Carrier::Abandon(Session& session) {
-  if (around_.member().core().IsLeader() || !session.forwarding.has_forwarded_ ||
-      session.queue.destination().kind != Destination::Kind::kThisShard ||
-      around_.machine().feature_level() < store::kDroppedForwardsLevel)
-    return;
+  if (!LeaderHeedsClose(session)) return;
   session.abandoned = true;
   gone_.push_back(session.id);
 }

@@ -81,6 +81,8 @@ class Carrier {
   void Forget(const Session& session);
   // Asks the leader to drop those of the session's writes that it has not proposed.
   void Abandon(Session& session);
+  // Tells the leader that the client has probably timed out.
+  void Deprioritize(const Session& session);
   // Whether the leader of this term has refused: then wait for the next one.
   [[nodiscard]] bool Refused(Term term) const { return term == refused_term_; }
   // The leader has refused a slot or a token, and this node has not applied the reason yet.
@@ -131,6 +133,7 @@ class Carrier {
   void Charge(uint64_t client, Micros took) const;
   void ExtendTimeouts(Term since);
   void NoteInterruption();
+  [[nodiscard]] bool LeaderHeedsClose(const Session& session) const;
   void ExpireWaits();
   void FindCommitted();
   void OnRefusal(Iterator it, Position position);

@@ -86,12 +86,16 @@ void Guests::TakeOn(NodeId from, const Forward& forward, ForwardedCommand& comma
                               .form = command.form});
 }
 
-void Guests::OnClose(NodeId from, uint64_t client) {
-  progress_[from].turned_away.erase(client);
-  const auto it = sessions_of_.find({from, client});
+void Guests::OnClose(NodeId from, const ForwardClose& close) {
+  if (!close.may_read) progress_[from].turned_away.erase(close.client);
+  const auto it = sessions_of_.find({from, close.client});
   if (it == sessions_of_.end()) return;
   Session& session = *it->second;
   sessions_.scheduler().NoteGivenUp(session);
+  if (close.may_read) {
+    session.account.may_have_timed_out = true;
+    return;
+  }
   if (session.account.WaitsFor(Resource::kLog) && session.backlog.size() > 1)
     sessions_.scheduler().NoteDroppedPipeline();
   // Without an outcome, the dropped commands would fill their node's send window.

@@ -33,7 +33,7 @@ class Guests final : public ReplyLink {
   // Commands from a node.
   void OnForward(NodeId from, Forward forward);
   // One of its clients is gone.
-  void OnClose(NodeId from, uint64_t client);
+  void OnClose(NodeId from, const ForwardClose& close);
   // The link to `peer` is lost. Accepted commands are still executed, or their node would wait for
   // them in vain. The log has the outcomes.
   void OnLinkReset(NodeId peer);

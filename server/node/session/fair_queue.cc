@@ -42,11 +42,16 @@ Session& FairQueue::TakeNext(Micros now) {
   return session;
 }
 
+// A client that may have timed out keeps only its fair turns. One reply shows whether it has gone,
+// and the window would take many more of its requests until then.
 Session& FairQueue::ShortestPipeline() const {
   constexpr size_t kMostCompared = 256;
   return *std::ranges::min(
       bands_[kBulk].sessions | std::views::values | std::views::take(kMostCompared), {},
-      [](const Session* session) { return session->Unparsed().size() + session->backlog.bytes(); });
+      [](const Session* session) {
+        return std::pair(session->account.may_have_timed_out,
+                         session->Unparsed().size() + session->backlog.bytes());
+      });
 }
 
 // With equal shares, all pipelines would time out and come again. Each timeout reorders about twice
