@@ -40,9 +40,9 @@ Result<ShardMembers> ConfiguredMembers(const Config& config) {
         "nodes in cluster-nodes or cluster-shard lines of every file, remove join and learner, and "
         "add --new-members on every machine");
   ShardMembers shards;
-  for (const FirstGroup& line : config.first_groups.empty()
-                                    ? std::vector{FirstGroup{.nodes = config.cluster_nodes}}
-                                    : config.first_groups) {
+  std::vector<FirstGroup> lines = config.first_groups;
+  if (lines.empty()) lines.push_back({.nodes = config.cluster_nodes});
+  for (const FirstGroup& line : lines) {
     shards.emplace_back().group.slots = line.slots;
     for (const NodeAddress& node : line.nodes) shards.back().voters.push_back(node.id);
   }
