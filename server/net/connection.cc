@@ -14,6 +14,18 @@
 #include "server/node/session/statistics.h"
 
 namespace kvorum::server {
+namespace {
+
+ssize_t SendPieces(int socket, const std::array<std::string_view, 3>& pieces) {
+  std::array<iovec, 3> parts{};
+  std::ranges::transform(pieces, parts.begin(), [](std::string_view bytes) {
+    return iovec{const_cast<char*>(bytes.data()), bytes.size()};
+  });
+  const msghdr message{.msg_iov = parts.data(), .msg_iovlen = parts.size()};
+  return ::sendmsg(socket, &message, MSG_DONTWAIT | MSG_NOSIGNAL);
+}
+
+}  // namespace
 
 Connection::Connection(Arrival arrival, EventLoop& loop, Node& node, Session* session,
                        Events events)
@@ -121,15 +133,11 @@ void Connection::Transmit() {
 
 // After an error, Transmit meets it again.
 size_t Connection::SendAhead(std::string_view value) {
-  if (tls_ != nullptr || session_->killed() || broken_ || writing_) return 0;
-  const auto piece = [](std::string_view bytes) {
-    return iovec{const_cast<char*>(bytes.data()), bytes.size()};
-  };
+  if (session_->killed() || broken_ || writing_) return 0;
   const std::string_view before = std::string_view(session_->output).substr(written_);
-  std::array pieces{piece(before), piece(value), piece(resp::kLineEnd)};
-  const msghdr message{.msg_iov = pieces.data(), .msg_iovlen = pieces.size()};
+  const std::array pieces{before, value, resp::kLineEnd};
   const size_t sent =
-      std::max<ssize_t>(::sendmsg(socket_, &message, MSG_DONTWAIT | MSG_NOSIGNAL), 0);
+      std::max<ssize_t>(tls_ != nullptr ? tls_->Send(pieces) : SendPieces(socket_, pieces), 0);
   CountSent(sent);
   const size_t of_output = std::min(sent, before.size());
   written_ += of_output;

@@ -113,6 +113,9 @@ void TlsChannel::Handshake(std::string_view& incoming) {
 
 void TlsChannel::Decrypt(std::string_view incoming, std::string& to) {
   std::array<char, TlsSession::kRecordBytes> record;
+  // Otherwise the string would move for nearly each record.
+  if (incoming.size() > record.size() && to.capacity() < 2 * record.size())
+    to.reserve(to.size() + incoming.size());
   while (const size_t got = session_.Decrypt(incoming, record, outgoing))
     to.append(record.data(), got);
 }
@@ -127,13 +130,39 @@ int TlsChannel::Flush() {
   return sent >= 0 || sent == -EAGAIN ? 0 : static_cast<int>(-sent);
 }
 
-ssize_t TlsChannel::Send(std::string_view bytes) {
-  KV_CHECK(established_ && owed_ <= bytes.size());
+// A record costs more than a copy of its bytes, so short pieces share one with their neighbours.
+void TlsChannel::Encrypt(std::span<const std::string_view> pieces, size_t skipped, size_t count) {
+  std::array<char, TlsSession::kRecordBytes> record;
+  size_t gathered = 0;
+  for (std::string_view piece : pieces) {
+    const size_t start = std::min(skipped, piece.size());
+    skipped -= start;
+    piece = piece.substr(start, count);
+    while (!piece.empty() && fault().empty()) {
+      size_t taken = piece.size() == count ? count : piece.size() - piece.size() % record.size();
+      if (gathered == 0 && taken > 0) {
+        session_.Encrypt(piece.substr(0, taken), outgoing);
+      } else {
+        taken = piece.copy(record.data() + gathered, record.size() - gathered);
+        gathered += taken;
+        if (gathered == record.size() || taken == count)
+          session_.Encrypt({record.data(), std::exchange(gathered, 0)}, outgoing);
+      }
+      piece.remove_prefix(taken);
+      count -= taken;
+    }
+  }
+}
+
+ssize_t TlsChannel::Send(std::span<const std::string_view> pieces) {
+  size_t size = 0;
+  for (const std::string_view piece : pieces) size += piece.size();
+  KV_CHECK(established_ && owed_ <= size);
   size_t sent = 0;
-  while (fault().empty() && sent < std::min(bytes.size(), kSendBytes)) {
+  while (fault().empty() && sent < std::min(size, kSendBytes)) {
     if (owed_ == 0) {
-      owed_ = std::min(bytes.size() - sent, kStepBytes);
-      session_.Encrypt(bytes.substr(sent, owed_), outgoing);
+      owed_ = std::min(size - sent, kStepBytes);
+      Encrypt(pieces, sent, owed_);
     }
     if (const int error = Flush(); error != 0) return -error;
     // The caller keeps a byte as long as any is unsent. So it waits for the socket, and does not

@@ -17,6 +17,7 @@
 
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -48,7 +49,9 @@ class TlsChannel {
   ssize_t Receive(size_t most, std::string& to);
   // Returns how many of the bytes have left, or -errno. The next call must begin with the others:
   // some of them may be encrypted already. It may stop before the socket is full.
-  ssize_t Send(std::string_view bytes);
+  ssize_t Send(std::string_view bytes) { return Send({&bytes, 1}); }
+  // The same for the bytes of several pieces. Whole records of a long one are not copied first.
+  ssize_t Send(std::span<const std::string_view> pieces);
   // Tells the other end that nothing was cut off, if the socket takes it at once.
   void SayGoodbye();
 
@@ -71,6 +74,7 @@ class TlsChannel {
 
   void Handshake(std::string_view& incoming);
   void Decrypt(std::string_view incoming, std::string& to);
+  void Encrypt(std::span<const std::string_view> pieces, size_t skipped, size_t count);
   int Flush();
 
   TlsSession session_;
