@@ -161,6 +161,18 @@ Status UseAuthorities(SSL_CTX* context, const TlsFiles& files, CertificateFacts*
   return first->serial.empty() ? invalid : Status::Ok();
 }
 
+// If the file has no chain, OpenSSL builds and verifies one from the CAs in each handshake. It must
+// still do so for intermediate CAs, because the right one may depend on the date.
+void BuildChainOnce(SSL_CTX* context) {
+  const auto length = [context] {
+    STACK_OF(X509)* chain = nullptr;
+    SSL_CTX_get0_chain_certs(context, static_cast<void*>(&chain));
+    return sk_X509_num(chain);
+  };
+  if (length() <= 0 && SSL_CTX_build_cert_chain(context, 0) == 1 && length() > 1)
+    SSL_CTX_clear_chain_certs(context);
+}
+
 Status UseOptions(SSL_CTX* context, const TlsSettings& settings) {
   SSL_CTX_set_min_proto_version(context,
                                 settings.protocols == "TLSv1.3" ? TLS1_3_VERSION : TLS1_2_VERSION);
@@ -230,6 +242,7 @@ Status TlsContext::Fill(const TlsSettings& settings, const TlsFiles& files) {
     if (status.ok()) status = UseKey(get(), settings, files.key);
   }
   if (status.ok()) status = UseAuthorities(get(), files, &facts_.authority, &facts_.trusted);
+  if (status.ok() && !settings.cert_file.empty()) BuildChainOnce(get());
   ERR_clear_error();
   return status;
 }
