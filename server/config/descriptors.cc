@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/config/descriptors.h"
 
+#include <fcntl.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include <algorithm>
 
@@ -15,6 +17,14 @@ constexpr rlim_t kOthers = kPeersHeard + 128;
 // Links to the nodes of other groups. They are asked for, but no client is refused for their sake.
 constexpr rlim_t kForGroups = 1024;
 
+// When Linux doubles the table of a process with threads, accept() waits for 10 ms or more.
+void GrowDescriptorTable(rlim_t descriptors) {
+  constexpr rlim_t kMost = 65'536;  // 8 bytes each
+  const int last =
+      ::fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, static_cast<int>(std::min(descriptors, kMost) - 1));
+  if (last >= 0) ::close(last);
+}
+
 }  // namespace
 
 uint32_t RoomForClients(uint32_t wanted) {
@@ -25,6 +35,7 @@ uint32_t RoomForClients(uint32_t wanted) {
     const rlimit raised = {std::min(needed + kForGroups, limit.rlim_max), limit.rlim_max};
     if (::setrlimit(RLIMIT_NOFILE, &raised) == 0) limit = raised;
   }
+  GrowDescriptorTable(std::min(needed, limit.rlim_cur));
   if (limit.rlim_cur >= needed) return wanted;
   // If there are very few, half of them are for clients.
   const rlim_t room = limit.rlim_cur > 2 * kOthers ? limit.rlim_cur - kOthers : limit.rlim_cur / 2;
