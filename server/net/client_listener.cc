@@ -12,7 +12,8 @@ ClientListener::ClientListener(EventLoop& loop, const MovingAcceptor& socket, Ac
     : loop_(loop),
       acceptor_(loop.watched_sockets(), socket.protocol, socket.descriptor),
       accepted_(std::move(accepted)),
-      pause_(loop.executor()) {}
+      pause_(loop.executor()),
+      has_tls_(socket.tls) {}
 
 bool ClientListener::Start() {
   acceptor_.non_blocking(true);
@@ -28,9 +29,10 @@ void ClientListener::Close() {
 }
 
 void ClientListener::OnReady(Readiness /*readiness*/) {
-  constexpr int kAcceptsPerEvent = 128;
+  // More TLS clients would delay this turn, and then only wait for their handshakes.
+  const int most = has_tls_ ? 16 : 128;
   if (is_paused_) return;
-  for (int i = 0; i < kAcceptsPerEvent; ++i) {
+  for (int i = 0; i < most; ++i) {
     boost::system::error_code error;
     ClientSocket socket = acceptor_.accept(error);
     if (error == boost::asio::error::would_block) return;

@@ -9,6 +9,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <utility>
@@ -19,13 +20,20 @@
 namespace kvorum::server {
 namespace {
 
-constexpr Micros kPatienceUs = 5'000'000;
 constexpr int kLookEveryMs = 250;
 constexpr Micros kComplainEveryUs = 60'000'000;
 constexpr size_t kMostComplaints = 64;
 constexpr size_t kReadBytes = size_t{16} << 10;
 constexpr int kEvents = 256;
 constexpr uint64_t kWake = 0;  // in the place of a guest's number
+
+// Clients that connect together wait for this thread, and often for their own process too.
+Micros PatienceBeside(uint64_t others) {
+  constexpr Micros kLeastUs = 5'000'000;
+  constexpr Micros kForEachUs = 5'000;
+  constexpr Micros kMostUs = 30'000'000;
+  return std::min(kLeastUs + kForEachUs * static_cast<Micros>(others), kMostUs);
+}
 
 bool Watch(int set, int descriptor, uint32_t events, uint64_t number) {
   epoll_event event{.events = events, .data = {.u64 = number}};
@@ -102,9 +110,9 @@ void TlsGreeter::Loop() {
     for (int i = 0; i < count; ++i) ready_.insert(uint64_t{events[i].data.u64});
     if (ready_.erase(kWake) > 0) Admit();
     if (!ready_.empty()) Step(*ready_.rbegin());
-    const Micros late = BootMicros() - kPatienceUs;
-    while (!guests_.empty() && guests_.begin()->second.since < late) {
+    while (!guests_.empty()) {
       const auto& [number, guest] = *guests_.begin();
+      if (BootMicros() - guest.since < PatienceBeside(guest.ahead + last_number_ - number)) break;
       Drop(number, guest.awaited.proxy_header ? "its PROXY header did not come in time"
                                               : "the handshake was not finished in time");
     }
@@ -123,7 +131,8 @@ void TlsGreeter::Admit() {
     const int on = 1;
     (void)::setsockopt(socket, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
     const uint64_t number = ++last_number_;
-    guests_[number] = {std::move(guest.arrival), guest.awaited, HostOf(socket), BootMicros()};
+    guests_[number] = {std::move(guest.arrival), guest.awaited, HostOf(socket), BootMicros(),
+                       guests_.size()};
     if (!Watch(set_, socket, EPOLLIN | EPOLLOUT | EPOLLET, number)) Drop(number, "no memory");
   }
 }

@@ -57,6 +57,7 @@ class TlsGreeter {
     Preamble awaited;
     std::string address;
     Micros since = 0;
+    size_t ahead = 0;  // the guests at its arrival
   };
 
   void Loop();
