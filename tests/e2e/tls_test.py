@@ -64,6 +64,46 @@ class Bytes(OneNode):
             replies = client.pipeline([("GET", i) for i in range(len(values))] + [("QUIT",)])
             self.assertTrue(replies == [*values, "OK"])
 
+    def test_values_that_are_encrypted_from_the_store_arrive_whole(self) -> None:
+        """I/O threads would copy them first. The pipeline fills the socket in the middle of a value."""
+        sizes = [base + more for base in (1 << 14, 1 << 15, 1 << 16, 1 << 18) for more in range(-12, 3)] + [3 << 20]
+        values = [os.urandom(size) for size in sizes]
+        with (TlsCluster(BIN / "kvorum-server", nodes=1, options=["--io-threads", "1"]) as cluster,
+              cluster.client(cluster.wait_for_leader()) as client):
+            client.pipeline([("SET", i, value) for i, value in enumerate(values)])
+            self.assertTrue([client("GET", i) for i in range(len(values))] == values)
+            replies = client.pipeline([(name, i) for i in range(len(values)) for name in ("STRLEN", "GET")] * 3)
+            self.assertTrue(replies == [part for value in values for part in (len(value), value)] * 3)
+
+    def test_a_crowd_has_more_time_for_its_handshakes(self) -> None:
+        crowd = [self.connect(None) for _ in range(800)]
+        time.sleep(5.5)
+        for raw in crowd[0], crowd[-1]:
+            with self.cluster.context.wrap_socket(raw.socket, server_hostname="127.0.0.1") as client:
+                client.sendall(b"PING\r\n")
+                self.assertEqual(client.recv(100), b"+PONG\r\n")
+
+    def test_new_clients_do_not_grow_the_table_of_descriptors(self) -> None:
+        status = Path(f"/proc/{self.node.process.pid}/status").read_text()
+        self.assertGreater(int(re.findall(r"FDSize:\s*(\d+)", status)[0]),
+                           int(self.client("CONFIG", "GET", "maxclients")[1]))
+
+    def test_the_chain_is_completed_from_the_cas(self) -> None:
+        def shown() -> str:
+            text = subprocess.run(["openssl", "s_client", "-showcerts", f"127.0.0.1:{self.node.port}"],
+                                  input="", capture_output=True, text=True, check=False).stdout
+            return "".join(re.findall(r"-----BEGIN CERT.*?END CERTIFICATE-----\n", text, re.S))
+        root = Path(self.authority.cert).read_text()
+        self.assertEqual(shown(), Path(self.cluster.own.cert).read_text() + root)
+        pair = self.authority.issue_through_intermediate("node", time.time() + 3600)
+        leaf, end, middle = Path(pair.cert).read_text().partition("END CERTIFICATE-----\n")
+        bundle = Path(self.cluster.folder, "bundle.crt")
+        Path(pair.cert).write_text(leaf + end)
+        bundle.write_text(root + middle)
+        self.client("CONFIG", "SET", "tls-cert-file", pair.cert, "tls-key-file", pair.key,
+                    "tls-ca-cert-file", str(bundle))
+        self.assertEqual(shown(), leaf + end + middle + root)
+
     def test_last_flight_request_and_goodbye_in_one_piece(self) -> None:
         raw = self.connect(None)
         incoming, outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
