@@ -18,7 +18,7 @@ COPY replica replica
 COPY metrics metrics
 COPY server server
 COPY benchmark/command_rows.py benchmark/training.py benchmark/
-COPY tests/e2e/kvorum_cluster.py tests/e2e/
+COPY tests/e2e/kvorum_cluster.py tests/e2e/kvorum_tls.py tests/e2e/
 # Parallel compilers. Empty: as many as the cores and the free memory allow.
 ARG JOBS
 # "no" builds without a profile, in a third of the time.

@@ -5,7 +5,8 @@
 The load from which scripts/build-optimized takes its profile. The compiler optimizes for what runs here, so
 a common command belongs in ROWS. Each row gets the same time, and so about the same weight.
 
-It needs only Python's standard library, because it runs while the image is built. A wrong command ends it.
+It needs only Python's standard library and the openssl program, because it runs while the image is built.
+A wrong command ends it.
 """
 import argparse
 import contextlib
@@ -21,6 +22,7 @@ from command_rows import FAMILIES, MANY, VALUE, Command, name
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "e2e"))
 from kvorum_cluster import Client, Cluster, ReplyError  # noqa: E402
+from kvorum_tls import TlsCluster  # noqa: E402
 
 KEYS = 20_000
 SCRIPTS = {
@@ -116,6 +118,21 @@ def train_rows(cluster: Cluster, seconds: float) -> None:
             drive(at_leader[:8], row, KEYS, 16, seconds)
 
 
+def train_deployed(cluster: TlsCluster, seconds: float) -> None:
+    """As behind a load balancer: clients with TLS at every node, half of them with an ACL user."""
+    with contextlib.ExitStack() as stack:
+        admin = stack.enter_context(cluster.client(cluster.wait_for_leader(120), proxy=True, timeout=120))
+        admin("ACL", "SETUSER", "app", "on", ">secret", "~[a-z]*", "+@read", "+@write", "-@dangerous")
+        check(admin.pipeline(list(FAMILIES["keys"].fill(KEYS))), "the data")
+        for row in (*HEAVY_ROWS, "SET page:{few} {page}", "GET page:{few}", *HEAVY_ROWS):
+            clients = [stack.enter_context(cluster.client(node, proxy=True, timeout=120))
+                       for node in list(cluster.nodes) * 6]
+            for client in clients[::2]:
+                check(client.pipeline([("GET", "missing"), ("AUTH", "app", "secret")]), "the login")
+            drive(clients, row, KEYS, 1, 4 * seconds)
+            drive(clients, row, KEYS, 8, seconds)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("server")
@@ -130,6 +147,10 @@ def main() -> None:
         cluster.terminate_all()
         cluster.start_all()
         cluster.wait_for_leader(120)
+        cluster.terminate_all()
+    with TlsCluster(arguments.server, options=(*options, "--proxy-role", "standalone",
+                                               "--proxy-all-events", "yes")) as cluster:
+        train_deployed(cluster, arguments.seconds)
         cluster.terminate_all()
 
 
