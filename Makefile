@@ -2,7 +2,7 @@
 # Every target installs its missing Debian or Ubuntu packages (with sudo when not root) and prints what
 # it does. The logic is in scripts/.
 .DEFAULT_GOAL := help
-.PHONY: help help-tests help-bench build optimized install package cluster cluster-stop check precheck test test-all released ci format lint asan asan-all tsan monitoring chaos-scenarios bench bench-check bench-turns bench-production bench-large bench-size bench-cache bench-full bench-soak bench-types bench-commands bench-members bench-groups bench-prices bench-frameworks bench-distance bench-neighbours bench-page cross power-loss deploy-test failover compat redis-suite campaign mutants fuzz chaos clean
+.PHONY: help help-tests help-bench build optimized install package cluster cluster-stop check precheck test test-all released ci format lint asan asan-all tsan monitoring chaos-scenarios bench bench-check bench-turns bench-production bench-large bench-size bench-cache bench-full bench-soak bench-types bench-commands bench-members bench-groups bench-prices bench-frameworks bench-distance bench-neighbours bench-tls bench-page cross power-loss deploy-test failover compat redis-suite campaign mutants fuzz chaos clean
 # These variables are for the scripts: sizes of campaign, mutants, fuzz and chaos.
 export SEEDS FIRST SCENARIOS COURSE CLIENTS STARTS SHORTCUTS COSTS NEIGHBOURS FUZZ CHAOS CHAOS_SEED
 .NOTPARALLEL:
@@ -140,6 +140,10 @@ bench-distance: ##bench reads, writes and failover with 4 and 40 ms between the 
 bench-neighbours: ##bench a light client beside greedy ones, and overload, beside Valkey: ARGS="--parts waits"
 	@scripts/install-packages build bench $(if $(findstring distant,$(ARGS)),distance)
 	@benchmark/run neighbours $(if $(BASELINE),--baseline $(BASELINE)) $(ARGS)
+
+bench-tls:      ##bench TLS costs, the cluster of `init --tls` behind HAProxy, and a storm of handshakes
+	@scripts/install-packages build bench
+	@benchmark/run tls $(ARGS)
 
 bench-page:     ##bench measure the generated tables of benchmark/README.md again; needs root
 	@scripts/install-packages build bench compat distance

@@ -14,7 +14,7 @@ endif()
 kvorum_library(load
   SOURCES load/histogram.cc load/keys.cc load/link.cc load/options.cc load/replies.cc
     load/schedule.cc load/tally.cc load/worker.cc
-  LINK kvorum_base Threads::Threads)
+  LINK kvorum_base kvorum_tls Threads::Threads)
 kvorum_program(kvorum-bench SOURCES load/main.cc LINK kvorum_load)
 kvorum_program(kvorum-cache SOURCES cache/main.cc cache/streams.cc LINK kvorum_load)
 kvorum_program(kvorum-rounds SOURCES rounds/main.cc LINK kvorum_load)

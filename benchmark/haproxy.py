@@ -26,7 +26,8 @@ def file_of_init(tool: Path) -> str:
         return Path(folder, "files/haproxy.cfg").read_text()
 
 
-def configure_haproxy(folder: str, port: int, backends: Iterable[Backend], tool: Path, more: str = "") -> list[str]:
+def configure_haproxy(folder: str, port: int, backends: Iterable[Backend], tool: Path, more: str = "",
+                      most_clients: int = 400) -> list[str]:
     """Writes the configuration into `folder`. Returns the command that runs HAProxy in the foreground.
     `more`: lines for the section `global`, which the file leaves to the machine's own configuration."""
     if not HAPROXY:
@@ -39,5 +40,5 @@ def configure_haproxy(folder: str, port: int, backends: Iterable[Backend], tool:
         if not check:
             text = text.replace("  option httpchk GET /readyz\n", "")
     config = Path(folder, "haproxy.cfg")
-    config.write_text(f"global\n  nbthread 1\n  maxconn 400\n{more}{text}")
+    config.write_text(f"global\n  nbthread 1\n  maxconn {most_clients}\n{more}{text}")
     return [HAPROXY, "-db", "-f", str(config)]

@@ -9,6 +9,9 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <vector>
+
+#include "benchmark/load/request.h"
 
 namespace kvorum::load {
 
@@ -16,7 +19,14 @@ Link::~Link() {
   if (fd_ >= 0) close(fd_);
 }
 
+void Link::LogIn(const Credentials& credentials) {
+  credentials_ = &credentials;
+  awaits_login_ = true;
+  AppendRequest(out_, std::vector<std::string>{"AUTH", credentials.password});
+}
+
 bool Link::Open(int epoll, const Address& address) {
+  host_ = address.host;
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;
   addrinfo* found = nullptr;
@@ -58,12 +68,17 @@ bool Link::Flush() {
     socklen_t peer_size = sizeof(peer);
     if (getpeername(fd_, reinterpret_cast<sockaddr*>(&peer), &peer_size) != 0) return true;
     connected_ = true;
+    if (credentials_ != nullptr) tls_ = server::TlsChannel::ToServer(credentials_->tls, fd_, host_);
+  }
+  if (tls_ != nullptr && !tls_->established()) {
+    Want(false);
+    return true;
   }
   while (sent_ < out_.size()) {
-    const ssize_t n = send(fd_, out_.data() + sent_, out_.size() - sent_, MSG_NOSIGNAL);
+    const ssize_t n = server::SendSome(fd_, tls_.get(), std::string_view(out_).substr(sent_));
     if (n < 0) {
-      if (errno == EINTR) continue;
-      if (errno != EAGAIN) return false;
+      if (n == -EINTR) continue;
+      if (n != -EAGAIN) return false;
       Want(true);
       return true;
     }
@@ -75,7 +90,20 @@ bool Link::Flush() {
   return true;
 }
 
+bool Link::FillFromTls() {
+  constexpr std::string_view kOk = "+OK\r\n";
+  const bool was_established = tls_->established();
+  const ssize_t got = tls_->Receive(SIZE_MAX, in_);
+  if (got <= 0) return got == -EAGAIN && (was_established || Flush());
+  if (!awaits_login_ || in_.size() < kOk.size()) return true;
+  if (!in_.starts_with(kOk)) return false;
+  awaits_login_ = false;
+  DropIn(kOk.size());
+  return true;
+}
+
 bool Link::Fill() {
+  if (tls_ != nullptr) return FillFromTls();
   char buffer[64 << 10];
   while (true) {
     const ssize_t n = recv(fd_, buffer, sizeof(buffer), 0);

@@ -6,10 +6,12 @@
 
 #include <cstdint>
 #include <deque>
+#include <memory>
 #include <string>
 #include <string_view>
 
 #include "benchmark/load/options.h"
+#include "server/tls/channel.h"
 
 namespace kvorum::load {
 
@@ -33,6 +35,8 @@ class Link {
   Link(const Link&) = delete;
   Link& operator=(const Link&) = delete;
 
+  // Call it before Open. The credentials must outlive the link.
+  void LogIn(const Credentials& credentials);
   // Begins to connect; `epoll` reports the rest. False: it failed at once.
   bool Open(int epoll, const Address& address);
   // Sends as much as the socket takes. False: the connection is lost.
@@ -52,6 +56,7 @@ class Link {
 
  private:
   void Want(bool writable);
+  bool FillFromTls();
 
   size_t client_;
   size_t node_;
@@ -59,6 +64,10 @@ class Link {
   int epoll_ = -1;
   bool connected_ = false;
   bool wants_writable_ = false;
+  bool awaits_login_ = false;
+  const Credentials* credentials_ = nullptr;
+  std::string host_;
+  std::unique_ptr<server::TlsChannel> tls_;
   std::string out_;
   size_t sent_ = 0;
   std::string in_;

@@ -88,6 +88,12 @@ void ReadNodes(Reader& reader, Options& options) {
   if (options.nodes.empty()) reader.Fail("names no node");
 }
 
+void ReadCredentials(Reader& reader, Options& options) {
+  const Result<Credentials> read = Credentials::Read(std::string(reader.Text()));
+  if (!read.ok()) return reader.Fail(read.status().message());
+  options.credentials = read.value();
+}
+
 void ReadDistribution(Reader& reader, Options& options) {
   const std::string_view text = reader.Text();
   if (text == "uniform") {
@@ -117,6 +123,8 @@ void ReadOne(Reader& reader, Options& options, Given& given) {
   if (name == "--host") return void(given.host = reader.Text());
   if (name == "--port") return reader.Numeric<uint64_t>(given.port, 1, 65535);
   if (name == "--nodes") return ReadNodes(reader, options);
+  if (name == "--credentials") return ReadCredentials(reader, options);
+  if (name == "--patience") return reader.Numeric<double>(options.patience_s, 0, 86400);
   if (name == "--clients") return reader.Numeric<uint64_t>(options.clients, 1, 10000);
   if (name == "--threads") return reader.Numeric<uint64_t>(options.threads, 1, 256);
   if (name == "--pipeline") return reader.Numeric<uint64_t>(options.pipeline, 1, 100000);
@@ -206,6 +214,7 @@ std::string_view Help() {
   --host 127.0.0.1 --port 6379   where to, or
   --nodes host:port,host:port    several; clients are dealt out to them
   --cluster                      follow MOVED (--nodes: where to ask first)
+  --credentials FOLDER           use TLS and the password, from the folder of kvorum-tool init --tls
 
   --clients 50                   connections (with --cluster: one per client and node)
   --threads 1                    clients are dealt out to them
@@ -218,6 +227,7 @@ std::string_view Help() {
   --duration 10                  seconds, after the warm-up, or
   --requests N                   so many commands
   --warmup 0                     seconds that do not count
+  --patience 5                   seconds to wait for the last replies
   --fill                         write each key once, in order, and nothing else
 
   --keys 100000                  key:000000000000 and up, as redis-benchmark -r spells them

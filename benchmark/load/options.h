@@ -4,12 +4,14 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/status.h"
+#include "benchmark/load/credentials.h"
 
 namespace kvorum::load {
 
@@ -22,6 +24,7 @@ struct Address {
 struct Options {
   std::vector<Address> nodes;  // at least one
   bool cluster = false;
+  std::optional<Credentials> credentials;
   uint64_t clients = 50;
   uint64_t threads = 1;
   uint64_t pipeline = 1;
@@ -29,7 +32,8 @@ struct Options {
   double duration_s = 10;
   uint64_t requests = 0;  // 0: by duration
   double warmup_s = 0;
-  bool fill = false;  // write each key once, in order; `requests` is the number of keys
+  double patience_s = 5;  // for the last replies
+  bool fill = false;      // write each key once, in order; `requests` is the number of keys
   uint64_t keys = 100000;
   uint64_t first_slot = 0;
   uint64_t slots = 0;  // 0: keys of any slot

@@ -15,8 +15,7 @@
 namespace kvorum::load {
 namespace {
 
-constexpr int64_t kRestNs = 10'000'000;         // before a lost connection is opened again
-constexpr int64_t kPatienceNs = 5'000'000'000;  // to wait for the last answers
+constexpr int64_t kRestNs = 10'000'000;  // before a lost connection is opened again
 
 void AppendCommand(std::string& out, const Options& options, const Operation& operation) {
   out += operation.write ? "*3\r\n$3\r\nSET\r\n$16\r\n" : "*2\r\n$3\r\nGET\r\n$16\r\n";
@@ -73,7 +72,8 @@ void Worker::Run() {
   int64_t gives_up = INT64_MAX;
   while (true) {
     const bool ended = schedule_.Ended(now);
-    if (gives_up == INT64_MAX && (ended || schedule_.TimeIsUp(now))) gives_up = now + kPatienceNs;
+    if (gives_up == INT64_MAX && (ended || schedule_.TimeIsUp(now)))
+      gives_up = now + static_cast<int64_t>(options_.patience_s * 1e9);
     if ((ended && in_flight_ == 0 && again_.empty()) || now >= gives_up) break;
     Feed(now);
     Flush();
@@ -149,6 +149,7 @@ Link* Worker::LinkTo(size_t client, size_t node) {
   std::unique_ptr<Link>& link = clients_[client].links[node];
   if (link == nullptr) {
     link = std::make_unique<Link>(client, node);
+    if (options_.credentials) link->LogIn(*options_.credentials);
     if (!link->Open(epoll_, nodes_[node])) Lose(*link);
   }
   return link.get();
