@@ -2,7 +2,10 @@
 # docker build -t kvorum .
 # docker run -p 127.0.0.1:6379:6379 -v kvorum:/data kvorum
 
-FROM debian:12-slim AS build
+# 12 works too, but its OpenSSL is slower.
+ARG DEBIAN=13
+
+FROM debian:${DEBIAN}-slim AS build
 WORKDIR /src
 COPY scripts/install-packages scripts/lua-source scripts/
 RUN scripts/install-packages build optimized && rm -rf /var/lib/apt/lists/*
@@ -29,8 +32,8 @@ RUN if [ "$OPTIMIZED" = no ]; then \
     else scripts/build-optimized; fi \
  && install -D -s -t /out build/optimized/bin/kvorum-server build/optimized/bin/kvorum-tool
 
-FROM debian:12-slim
-# The libraries of both binaries, with their names in this Debian release. Compose files for Redis and
+FROM debian:${DEBIAN}-slim
+# The libraries of both binaries, whose names contain their versions. Compose files for Redis and
 # Valkey name their users and programs. /data is open to all users, so that any --user can start with a
 # new volume; the server's files are private. With /var/lib/redis of redis-tools, a file from Debian
 # would put the data outside of the volume.
@@ -41,7 +44,7 @@ RUN for name in kvorum redis valkey; do \
     done \
  && apt-get update \
  && apt-get install -y --no-install-recommends \
-      libabsl20220623 libisal2 libjemalloc2 liblz4-1 libprometheus-cpp-core1.0 libspdlog1.10 libssl3 libxxhash0 \
+      'libabsl2*' libisal2 libjemalloc2 liblz4-1 libprometheus-cpp-core1.0 'libspdlog1*' libssl3 libxxhash0 \
       redis-tools \
  && rm -rf /var/lib/apt/lists/* /var/lib/redis \
  && ln -s docker-entrypoint.sh /usr/local/bin/redis-server \

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Builds what the tests install: the newest release's package, and the image."""
+import platform
+import re
 import shutil
 import subprocess
 import tempfile
@@ -33,6 +35,13 @@ def released_package(target: Path) -> None:
         shutil.copy(next(tree.glob("build/kvorum_*.deb")), target)
 
 
+def base_release(compiles: bool) -> str:
+    """The programs of build/release need the libraries of this machine's Debian release."""
+    if compiles:
+        return str(re.findall(r"^ARG DEBIAN=(\d+)$", (SOURCE / "Dockerfile").read_text(), re.M)[0])
+    return platform.freedesktop_os_release()["VERSION_ID"]
+
+
 def dockerfile(folder: Path, compiles: bool) -> list[object]:
     """The options of a build. Unless it `compiles`, the programs of build/release replace the build stage."""
     if compiles:
@@ -42,7 +51,7 @@ def dockerfile(folder: Path, compiles: bool) -> list[object]:
     for name in PROGRAMS:
         run("strip", "-o", programs / name, SOURCE / "build/release/bin" / name)
     text = (SOURCE / "Dockerfile").read_text()
-    (folder / "Dockerfile").write_text(text[text.rindex("\nFROM "):])
+    (folder / "Dockerfile").write_text(f"ARG DEBIAN={base_release(compiles)}" + text[text.rindex("\nFROM "):])
     return ["--build-context", f"build={folder}/programs", "--file", folder / "Dockerfile", SOURCE]
 
 
@@ -52,12 +61,14 @@ def build_with_docker(folder: Path, compiles: bool) -> None:
 
 def build_without_engine(folder: Path, compiles: bool, target: Path) -> None:
     """Writes an archive for `docker load`. Buildah runs each step in a chroot, at this machine's speed."""
+    release = base_release(compiles)
     with tempfile.TemporaryDirectory(dir=folder) as storage:
         buildah = ["buildah", "--storage-driver", "vfs", "--root", f"{storage}/root", "--runroot", f"{storage}/run"]
         base = subprocess.check_output([*buildah, "from", "scratch"], text=True).strip()
-        run(*buildah, "add", "--quiet", base, minimal_system(folder), "/")
+        run(*buildah, "add", "--quiet", base, minimal_system(folder, release), "/")
         run(*buildah, "config", "--env", "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", base)
-        run(*buildah, "commit", "--quiet", "--rm", "--format", "docker", base, "docker.io/library/debian:12-slim")
+        run(*buildah, "commit", "--quiet", "--rm", "--format", "docker", base,
+            f"docker.io/library/debian:{release}-slim")
         run(*buildah, "build", "--isolation", "chroot", "--pull-never", "--format", "docker", "--tag", IMAGE,
             *dockerfile(folder, compiles))
         target.unlink(missing_ok=True)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Builds Debian 12 systems from apt's mirror: a stand-in for the image debian:12-slim, and the guest's disk.
+"""Builds Debian systems from apt's mirror: a stand-in for the base image, and the guest's disk.
 
 Each result is kept in the given folder, and made only if it is missing.
 """
@@ -8,6 +8,7 @@ import subprocess
 import zlib
 from pathlib import Path
 
+SUITES = {"12": "bookworm", "13": "trixie"}
 GUEST_PACKAGES = ("linux-image-amd64", "systemd-sysv", "dbus", "qemu-guest-agent", "docker.io", "apparmor",
                   "iproute2", "procps", "redis-tools", "libabsl20220623", "libisal2", "libjemalloc2",
                   "libprometheus-cpp-core1.0", "libspdlog1.10")
@@ -33,16 +34,16 @@ def write(root: Path, files: dict[str, str]) -> None:
         (root / name).write_text(text)
 
 
-def minimal_system(folder: Path) -> Path:
+def minimal_system(folder: Path, release: str) -> Path:
     """A tar file."""
-    packed = folder / "debian-12.tar"
+    packed = folder / f"debian-{release}.tar"
     if not packed.exists():
         root = folder / "minimal"
         shutil.rmtree(root, ignore_errors=True)
         mirrors = subprocess.check_output(["apt-get", "indextargets", "--format", "$(REPO_URI)", "Label: Debian"],
                                           text=True).split()
         # Its mounts end with the namespace.
-        run("unshare", "--mount", "eatmydata", "debootstrap", "--variant=minbase", "bookworm", root, *mirrors[:1])
+        run("unshare", "--mount", "eatmydata", "debootstrap", "--variant=minbase", SUITES[release], root, *mirrors[:1])
         write(root, {"usr/sbin/policy-rc.d": "#!/bin/sh\nexit 101\n"})
         (root / "usr/sbin/policy-rc.d").chmod(0o755)
         unneeded = ("var/cache/apt/*.bin", "*.deb", "var/lib/apt/lists/*_*", "usr/share/locale", "usr/share/man/*/*")
@@ -59,7 +60,7 @@ def guest_disk(folder: Path) -> Path:
         root = folder / "guest"
         shutil.rmtree(root, ignore_errors=True)
         root.mkdir()
-        run("tar", "-xf", minimal_system(folder), "-C", root)
+        run("tar", "-xf", minimal_system(folder, "12"), "-C", root)
         write(root, {"etc/initramfs-tools/conf.d/guest": "MODULES=list\n",
                      "usr/share/initramfs-tools/modules.d/guest": "virtio_pci\nvirtio_blk\next4\n"})
         run("unshare", "--mount", "chroot", root, "sh", "-ec",
