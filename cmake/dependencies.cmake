@@ -43,6 +43,8 @@ kvorum_need(spdlog_FOUND spdlog libspdlog-dev)
 if(NOT KVORUM_SANITIZE)
   pkg_check_modules(JEMALLOC QUIET IMPORTED_TARGET jemalloc)
   kvorum_need(JEMALLOC_FOUND jemalloc libjemalloc-dev)
+  set_property(TARGET PkgConfig::JEMALLOC PROPERTY INTERFACE_SOURCES
+    ${CMAKE_CURRENT_LIST_DIR}/aligned_alloc.cc)
 endif()
 
 if(KVORUM_TESTS)
