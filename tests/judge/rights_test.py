@@ -68,7 +68,10 @@ class Rights(unittest.TestCase):
                 admin("ACL", "SETUSER", "u", "reset", "on", "nopass", *rules)
                 user("AUTH", "u", "")
             commands = [draw_command(chance, line) for line in lines]
-            for command, theirs, ours in zip(commands, *(user.pipeline(commands) for user in users), strict=True):
+            # CLAIM needs no other rights. Redis 8.0 does not know it, and finds no keys behind it.
+            for_redis = [" ".join(command).replace(" CLAIM 1 ", " ").split() for command in commands]
+            replies = users[0].pipeline(for_redis), users[1].pipeline(commands)
+            for command, theirs, ours in zip(commands, *replies, strict=True):
                 refused += refusal(ours) is not None
                 # Unbalanced streams name no keys here. Redis 7.0 loses the flags of PFMERGE without a source.
                 meant = "Unbalanced" in str(ours) or command[:-1] == ["PFMERGE"]
