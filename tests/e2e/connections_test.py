@@ -160,6 +160,15 @@ class AtMaxclients(unittest.TestCase):
         operator("CONFIG", "SET", "maxclients", 2)
         self.assertEqual(operator("SET", "k", 1), "OK")
 
+    def test_an_operator_needs_no_rights_to_keys_or_channels_to_stay(self) -> None:
+        self.first("ACL", "SETUSER", "operator", "on", ">secret", "+@admin")
+        self.first("ACL", "SETUSER", "shop", "on", ">other", "+@read", "~*")
+        operator = self.connect()
+        operator("AUTH", "operator", "secret")
+        for _ in range(40):
+            self.connect()("AUTH", "shop", "other")
+        self.assertIn(b"user=operator", operator("CLIENT", "LIST"))
+
     def test_the_tool_names_the_cause(self) -> None:
         tool = os.path.join(os.path.dirname(os.path.abspath(SERVER)), "kvorum-tool")
         status = subprocess.run([tool, "status", f"127.0.0.1:{self.cluster.nodes[1].port}"],

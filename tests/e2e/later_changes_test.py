@@ -112,11 +112,13 @@ class Certificates(WithSite):
 
         def certify(folder):
             self.assertFalse((folder / "node.crt").exists())
+            self.assertNotIn("PRIVATE KEY", (folder / "ca.crt").read_text())
             self.certify(folder)
         site.before_join = certify
         site.kill(3)
         self.assertIn(".node4/node.key", site.run("kvorum-tool member replace 3 kv4.example"))
-        site.run(f"cp first.crt prod/ca.crt; kvorum-tool member add kv5.example --cacert {self.company.cert}")
+        site.run(f"cat {self.company.cert} {self.company.folder}/ca.key >with-key.pem")
+        site.run("cp first.crt prod/ca.crt; kvorum-tool member add kv5.example --cacert with-key.pem")
         site.run(f"cp {self.company.cert} prod/ca.crt; rm prod/ca.key; kvorum-tool member add kv6.example")
         self.assertEqual(self.node_ids(), [1, 2, 4, 5, 6])
 
