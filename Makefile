@@ -2,7 +2,7 @@
 # Every target installs its missing Debian or Ubuntu packages (with sudo when not root) and prints what
 # it does. The logic is in scripts/.
 .DEFAULT_GOAL := help
-.PHONY: help help-tests help-bench build optimized install package cluster cluster-stop check precheck test test-all released ci format lint asan asan-all tsan monitoring chaos-scenarios bench bench-check bench-turns bench-production bench-large bench-size bench-cache bench-full bench-soak bench-types bench-commands bench-members bench-groups bench-prices bench-frameworks bench-distance bench-neighbours bench-tls bench-page cross power-loss deploy-test failover compat redis-suite campaign mutants fuzz chaos clean
+.PHONY: help help-tests help-bench build optimized install package cluster cluster-stop check precheck test test-all released ci qualify format lint asan asan-all tsan monitoring chaos-scenarios bench bench-check bench-turns bench-production bench-large bench-size bench-cache bench-full bench-soak bench-types bench-commands bench-members bench-groups bench-prices bench-frameworks bench-distance bench-neighbours bench-tls bench-page cross power-loss deploy-test failover compat redis-suite campaign mutants fuzz chaos clean
 # These variables are for the scripts: sizes of campaign, mutants, fuzz and chaos.
 export SEEDS FIRST SCENARIOS COURSE CLIENTS STARTS SHORTCUTS COSTS NEIGHBOURS FUZZ CHAOS CHAOS_SEED
 .NOTPARALLEL:
@@ -61,6 +61,9 @@ format:         ## format the tracked C++ files with clang-format
 lint:           ## check with clang-format and clang-tidy
 	@scripts/format --check
 	@scripts/lint
+
+qualify:        ##tests run all long checks of a release, or resume them; repeat some: CHECKS="tsan fuzz"
+	@scripts/qualify $(CHECKS)
 
 released:       ##tests build earlier releases from git history for the upgrade tests of `make test-all`
 	@scripts/build-released

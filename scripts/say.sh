@@ -15,6 +15,9 @@ JOBS="${JOBS:-$(scripts/jobs)}"
 # limit protects the disk, which all nodes of all tests share.
 TEST_SLOTS=$((JOBS < 4 ? 3 * JOBS : 12))
 
+# Prints the present commit. Fails if the files differ from it.
+clean_commit() { [[ -z "$(git status --porcelain 2>&1)" ]] && git rev-parse --short=8 HEAD; }
+
 # Prints the released commits, oldest first.
 released_commits() { sed -n 's/^COMMITS = //p' tests/e2e/kvorum_releases.py | grep -oE '[0-9a-f]{7}'; }
 

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""scripts/ci, lint-new and build-released, in a temporary repository with stubs for what they call."""
+"""scripts/ci, qualify, lint-new and build-released, in a temporary repository with stubs for what they call."""
 import lzma
 import os
+import re
 import shutil
 import subprocess
 import tempfile
@@ -61,6 +62,37 @@ class Ci(Repository):
                 self.assertEqual(done.returncode, 1)
                 self.assertRegex(done.stdout, r"FAILED +\w.* s of CPU")
                 self.assertEqual(set(self.calls()), {"install-packages", *STEPS})
+
+
+class Qualify(Repository):
+    def setUp(self):
+        super().setUp()
+        (self.root / ".gitignore").write_text("*\n!edited\n")
+        shutil.copy(ROOT / "CMakeLists.txt", self.root)
+        for name in "make", "build-released", "build-optimized":
+            self.stub(name)
+
+    def qualify(self, *checks, cases=""):
+        """Returns the exit code, the targets that ran, and the results other than a pass."""
+        (self.scripts / "make").write_text(f'#!/bin/sh\necho "ran $1"\ncase $1 in {cases} esac\n')
+        done = self.run_("setsid", "--wait", "scripts/qualify", *checks)
+        rows = re.findall(r"^\| (\S+) \| \S+ \| (.*) \|$", done.stdout, re.M)[1:]
+        return (done.returncode, re.findall("^ran (.*)", done.stdout, re.M),
+                {check: result for check, result in rows if result != "passed"})
+
+    def test_failed_and_skipped_checks_are_no_pass_and_run_again(self):
+        code, ran, results = self.qualify(cases="tsan) exit 1;; compat) echo 'OK (skipped=2)';;")
+        self.assertEqual((code, len(ran), results), (1, 11, {"tsan": "FAILED", "compat": "skipped cases"}))
+        self.assertEqual(self.qualify(), (0, ["tsan", "compat"], {}))
+        self.assertEqual(self.qualify("fuzz"), (0, ["fuzz"], {}))
+
+    def test_it_resumes_at_the_interrupted_check(self):
+        self.assertEqual(self.qualify(cases="cross) kill 0;;")[0], 130)
+        self.assertEqual(self.qualify(), (0, ["cross", "deploy-test", "bench-check"], {}))
+
+    def test_a_result_belongs_to_a_commit(self):
+        self.assertEqual(self.qualify("tsan", cases="tsan) touch edited;;")[2]["tsan"], "sources changed")
+        self.assertEqual(self.qualify(), (1, [], {}))
 
 
 class Lint(Repository):
