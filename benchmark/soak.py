@@ -6,7 +6,8 @@ Both get the same requests (ageing.py). Now and then a follower stands still unt
 the end, 95 % of the keys are deleted. Another client measures Kvorum's latency with and without
 defragmentation. Both clients use a proxy port. With systemd or as root, each process runs under a cgroup limit.
 
-Exit code 1: a request has failed, a process has died, or Kvorum has exceeded a bound of docs/guarantees.md.
+Exit code 1: a request has failed, a process has died, or Kvorum has exceeded a bound of
+docs/reference/consistency.md.
 """
 import argparse
 import contextlib

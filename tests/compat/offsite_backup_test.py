@@ -56,7 +56,7 @@ class LocalRepository(unittest.TestCase):
     def test_the_recipe(self):
         self.start(shards=2)
         wait_until(lambda: self.run_script("kvorum-tool verify /archive").stdout.count(" 1 keys") == 2, "the archive")
-        upload = "\n".join(recipe("backup-and-recovery.md", "Copy backups to other storage"))
+        upload = "\n".join(recipe("operate/back-up.md", "Copy backups to other storage"))
         upload = upload.replace("kv1.example:6379", self.address)
         self.assertNotEqual(self.run_script(upload, RESTIC_PASSWORD="wrong").returncode, 0)
         self.assertEqual(self.counted_backups(), [False, False])
@@ -65,7 +65,7 @@ class LocalRepository(unittest.TestCase):
         self.cluster.kill_all()
         for name in "backup", "archive":
             shutil.rmtree(self.folder / name)
-        done = self.run_script("\n".join(recipe("backup-and-recovery.md", "Get a backup back from restic")))
+        done = self.run_script("\n".join(recipe("operate/back-up.md", "Get a backup back from restic")))
         self.assertEqual((done.returncode, done.stdout.count(": 1 keys at index")), (0, 4), done.stdout + done.stderr)
 
     @unittest.skipUnless(shutil.which("helm"), "helm is not installed")

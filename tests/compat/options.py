@@ -5,7 +5,7 @@
 Usage: options.py <kvorum-server>, with the other server in REDIS_SERVER
 
 Kvorum must list the option, too. If the command is about data, the differential test must also send
-it. An option that the command's note in docs/commands-notes.txt names is exempt."""
+it. An option that the command's note in docs/reference/commands-notes.txt names is exempt."""
 import re
 import sys
 from pathlib import Path
@@ -41,7 +41,7 @@ def main():
         theirs = options_by_command(other("COMMAND", "DOCS"))
         with cluster.client(cluster.wait_for_leader()) as client:
             ours = options_by_command(client("COMMAND", "DOCS"))
-    notes = dict(re.findall(r"^(\S+): (.*)", (ROOT / "docs/commands-notes.txt").read_text(), re.MULTILINE))
+    notes = dict(re.findall(r"^(\S+): (.*)", (ROOT / "docs/reference/commands-notes.txt").read_text(), re.MULTILINE))
     compared = compared_words()
     faults = []
     for name in sorted(theirs.keys() & ours.keys()):

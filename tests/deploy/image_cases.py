@@ -38,8 +38,8 @@ class Image(MachineCase):
                     docker network ls -q {OWN} | xargs -r docker network rm; rm -r $work""")
 
     def test_the_documented_lines(self) -> None:
-        pages = "".join((SOURCE / page).read_text() for page in ("README.md", "docs/deployment.md"))
-        lines = set(re.findall(r"^docker run [^#\n]*", pages.replace("\\\n", ""), re.M))
+        pages = "".join((SOURCE / page).read_text() for page in ("README.md", "docs/operate/docker.md"))
+        lines = set(re.findall(r"^ *(docker run [^#\n]*)", pages.replace("\\\n", ""), re.M))
         self.assertGreaterEqual(len(lines), 3)
         for line in sorted(lines):
             own = re.sub(r"(?<= )kvorum(?=[ :]|$)", IMAGE, line).replace(":6379:6379", "::6379")

@@ -2,7 +2,7 @@
 """audit_test.py <kvorum-server>
 
 The audit log names the user of a flush on every route, shows no secrets, loses nothing in a flood, and stops
-nothing when its output breaks. The queries are those of docs/audit.md.
+nothing when its output breaks. The queries are those of docs/operate/audit.md.
 """
 import concurrent.futures
 import contextlib
@@ -61,7 +61,7 @@ def query(cluster, heading):
         folder.mkdir(exist_ok=True)
         name, content = ("audit.jsonl.2.gz", gzip.compress(lines)) if number % 2 else ("audit.jsonl.1", lines)
         (folder / name).write_bytes(content)
-    return subprocess.check_output(recipe("audit.md", heading)[0], shell=True, cwd=cluster.folder, text=True)
+    return subprocess.check_output(recipe("operate/audit.md", heading)[0], shell=True, cwd=cluster.folder, text=True)
 
 
 def address_of(client):

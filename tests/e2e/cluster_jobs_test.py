@@ -17,8 +17,7 @@ from released_programs import released_program
 
 SERVER = Path(sys.argv.pop(1)).absolute()
 CARTS = {f"cart:{n}": b"%d" % n for n in range(20)}
-BACKUP = "backup-and-recovery.md"
-INIT, CHECK = recipe("deployment.md", "Bootstrap a cluster")
+INIT, CHECK = recipe("operate/install.md", "Install a cluster")
 SECOND_SHARD = " kv4.example kv5.example kv6.example --shards 2"
 
 
@@ -66,39 +65,39 @@ class Jobs(unittest.TestCase):
         site = self.site
         self.bootstrap()
         self.assertIn("leader", site.run(CHECK.replace("kvorum-tool", "KVORUMTOOL_USER=default kvorum-tool")))
-        self.job(BACKUP, "Take a backup")
+        self.job("operate/back-up.md", "Take a backup")
         with site.connect(site.ports[1] + 1) as client:
             client("SWAPDB", 1, 2)
-        self.assertIn("swapdb", self.job("sharding.md", "Split a shard", code=1).lower())
-        site.run(recipe("sharding.md", "Split a shard")[0] + " --force")
-        self.job("sharding.md", "Split a shard")  # a second run changes nothing
+        self.assertIn("swapdb", self.job("operate/shards.md", "Split a shard", code=1).lower())
+        site.run(recipe("operate/shards.md", "Split a shard")[0] + " --force")
+        self.job("operate/shards.md", "Split a shard")  # a second run changes nothing
         self.assertEqual([age is None for age in site.shards("backup_age_seconds")], [False, True])
         site.kill(5)
-        replace = recipe("operations.md", "Replace a failed node")[0].replace("2 kv4", "5 kv7")
+        replace = recipe("operate/members.md", "Replace a failed node")[0].replace("2 kv4", "5 kv7")
         wait_until(lambda: site.info(4)["leader"] in {4, 6}, "a leader")
         site.run(replace, answer="no", code=1)
         site.run(replace)
         site.run(replace)
         self.assertEqual([[node["id"] for node in nodes] for nodes in site.shards("nodes")], [[1, 2, 3], [4, 6, 7]])
-        self.job(BACKUP, "Sharded clusters")
+        self.job("operate/back-up.md", "Sharded clusters")
         site.send("SET", "later", 1)
-        (restore,) = recipe(BACKUP, "Restore to a new cluster")
+        (restore,) = recipe("recover/cluster.md", "Restore a cluster")
         self.assertIn("stop it first", self.on_machine(1, restore, code=1))
         self.restore_all(restore)
         self.assert_has(CARTS | {"later": None})
-        self.job("operations.md", "Remove a node")
+        self.job("operate/members.md", "Remove a node")
         site.kill(4)
         self.assertEqual(site.shards("failures_tolerated"), [1, 0])
-        self.job("operations.md", "Add a node")
+        self.job("operate/members.md", "Add a node")
         self.assertEqual(site.shards("failures_tolerated"), [1, 1])
 
     def test_a_restore_changes_the_members_only_on_request(self):
         site = self.site
         self.bootstrap(SECOND_SHARD)
-        self.job(BACKUP, "Sharded clusters")
+        self.job("operate/back-up.md", "Sharded clusters")
         for config in site.configs.values():
             config.write_text(re.sub(r"( 3=\S+)(\n.*)( 4=\S+)", r"\3\2\1", config.read_text()))
-        (restore,) = recipe(BACKUP, "Restore to a new cluster")
+        (restore,) = recipe("recover/cluster.md", "Restore a cluster")
         site.kill(1)
         site.run(f"sed 's/=127.0.0.1/=127.0.0.2/g' {site.configs[1]} >moved.conf")
         self.assertIn("--new-members", site.run(restore.replace("/etc/kvorum/kvorum.conf", "moved.conf"), code=1))
@@ -111,10 +110,10 @@ class Jobs(unittest.TestCase):
     def test_every_member_knows_the_last_backup(self):
         site = self.site
         self.bootstrap()
-        self.job(BACKUP, "Take a backup")
+        self.job("operate/back-up.md", "Take a backup")
         taken = max(site.info(n)["last_backup_ms"] for n in site.running)
         self.assertAlmostEqual(taken / 1000, time.time(), delta=600)
-        self.job("operations.md", "Add a node")
+        self.job("operate/members.md", "Add a node")
         wait_until(lambda: all(site.info(n)["last_backup_ms"] == taken for n in site.running), "the time is shared")
         wait_until(site.configs[4].with_name("data").joinpath("last-backup").exists, "the time is stored")
         site.kill(1, 2, 3, 4)
@@ -127,20 +126,20 @@ class Jobs(unittest.TestCase):
 
     def test_undo_a_flush(self):
         self.bootstrap(SECOND_SHARD)
-        self.assertIn("no such flush", self.job(BACKUP, "Undo a FLUSHALL", code=1))
+        self.assertIn("no such flush", self.job("recover/undo-flush.md", "Undo a FLUSHALL", code=1))
         self.flush()
         self.site.send("SET", "cart:0", "newer")
         # The run ends when its output closes, which the process that cleans up holds open.
         self.site.run("mkdir tmp; TMPDIR=tmp kvorum-tool undo-flush --yes & "
                       "until [ -e tmp/*/1 ]; do :; done; kill -9 $!")
         self.assertEqual(list((self.site.folder / "tmp").iterdir()), [])
-        self.job(BACKUP, "Undo a FLUSHALL")
+        self.job("recover/undo-flush.md", "Undo a FLUSHALL")
         self.assert_has(CARTS | {"cart:0": b"newer"})
         self.assertIn("flush", self.site.run("kvorum-tool call kv1.example RAFT EVENTS"))
         for machine in 4, 5, 6:
             self.site.run(f"kvorum-tool call kv{machine}.example CONFIG SET flush-undo-time 0")
         self.flush()
-        self.assertIn("nothing is restored", self.job(BACKUP, "Undo a FLUSHALL", code=1))
+        self.assertIn("nothing is restored", self.job("recover/undo-flush.md", "Undo a FLUSHALL", code=1))
         self.assert_has(dict.fromkeys(CARTS))
 
     def write_secret(self, name, text):
@@ -150,17 +149,17 @@ class Jobs(unittest.TestCase):
     def test_rotate_secrets(self):
         site = self.site
         self.bootstrap(SECOND_SHARD)
-        (ping,) = recipe("security.md", "Set up TLS")
+        (ping,) = recipe("develop/connect.md", "Connect a program")
         ping = ping.replace("kv1.example -p 6479", f"127.0.0.1 -p {site.ports[1] + 1}")
         self.assertEqual(site.run(". prod/env; " + ping), "PONG\n")
         old, new = (site.files / "cluster-secret").read_text(), "n" * 64
         self.write_secret("password", "changed\n")
         site.configs[6].with_name("cluster-secret").write_text("")
-        self.assertIn("nothing is reloaded", self.job("security.md", "Cluster secret", code=1))
+        self.assertIn("nothing is reloaded", self.job("operate/users.md", "Rotate the cluster secret", code=1))
         self.assertEqual(site.run(". prod/env; " + ping), "PONG\n")
         for secrets in f"{new} {old}", new:
             self.write_secret("cluster-secret", secrets)
-            self.assertEqual(self.job("security.md", "Cluster secret").count("cluster-secret-file"), 6)
+            self.assertEqual(self.job("operate/users.md", "Rotate the cluster secret").count("cluster-secret-file"), 6)
         site.kill(2)
         site.start(2)
         self.assert_has(CARTS)
@@ -215,7 +214,7 @@ class Jobs(unittest.TestCase):
         committed = max(site.info(n)["commit_index"] for n in site.running)
         wait_until(lambda: site.info(3)["durable_index"] >= committed, "node 3 has all writes")
         site.kill(1, 2, 3)
-        verify, restore = recipe("disaster-recovery.md", "Quorum loss")
+        verify, restore = recipe("recover/quorum-loss.md", "Quorum loss")
         self.assertIn("last index", self.on_machine(3, verify))
         self.on_machine(3, restore)
         self.on_machine(3, "sed -i 's/ 1=.* 3=/ 3=/' /etc/kvorum/kvorum.conf")
@@ -223,14 +222,14 @@ class Jobs(unittest.TestCase):
         self.assert_has(CARTS)
         self.assertEqual(site.run("kvorum-tool call GET cart:7"), "7\n")
         for host in "kv1", "kv4":
-            site.run(recipe("operations.md", "Add a node")[0].replace("kv4", host))
+            site.run(recipe("operate/members.md", "Add a node")[0].replace("kv4", host))
         self.assertEqual(site.shards("failures_tolerated"), [1])
 
     def test_point_in_time_recovery(self):
         site = self.site
         site.extra += f"archive-dir {site.folder}/archive\narchive-interval 50\n"
         self.bootstrap()
-        self.job("operations.md", "Replace a failed node")
+        self.job("operate/members.md", "Replace a failed node")
         site.kill(2)
         self.assertIn(f":{site.ports[4]}", (site.files / "env").read_text())
         snapshot, *_ = wait_until(lambda: list(site.folder.glob("archive/*.snap")), "an archived snapshot")
@@ -239,7 +238,7 @@ class Jobs(unittest.TestCase):
         wait_until(lambda: time.time() > moment + 0.5, "a later time")
         site.send("DEL", "cart:1")
         wait_until(lambda: site.run("kvorum-tool log archive --match 'del cart'"), "the archived command")
-        restore, resume = recipe(BACKUP, "Point-in-time recovery")
+        restore, resume = recipe("recover/point-in-time.md", "Point-in-time recovery")
         restore = restore.replace("2026-12-23 10:41:07", time.strftime("%F %T", time.gmtime(moment)))
         self.restore_all(restore)
         wait_until(lambda: all(site.info(n)["ready"] for n in site.running), "all nodes")
@@ -258,13 +257,13 @@ class Jobs(unittest.TestCase):
         wait_until(lambda: time.time() > moment + 0.5, "a later time")
         self.site.send("SET", "{b}later", shards)
         wait_until(lambda: any(int(file.stem[-16:], 16) > moment * 1000 for file in archive.glob("*.log")), "archived")
-        restore, _ = recipe(BACKUP, "Point-in-time recovery")
+        restore, _ = recipe("recover/point-in-time.md", "Point-in-time recovery")
         return restore.replace("2026-12-23 10:41:07", time.strftime("%F %T", time.gmtime(moment)))
 
     def resume_expiry(self):
         site = self.site
         wait_until(lambda: all(site.info(n)["ready"] for n in site.running), "all nodes")
-        site.run(recipe(BACKUP, "Point-in-time recovery")[1])
+        site.run(recipe("recover/point-in-time.md", "Point-in-time recovery")[1])
 
     def test_point_in_time_recovery_of_a_busy_and_an_idle_shard(self):
         site = self.site
@@ -299,7 +298,7 @@ class Jobs(unittest.TestCase):
         self.bootstrap()
         before = self.recovery_to_now(shards=1)
         before += " --history " + next(site.folder.glob("archive/*.snap")).name[:33]
-        self.job("sharding.md", "Split a shard")
+        self.job("operate/shards.md", "Split a shard")
         after = self.recovery_to_now(shards=2)
         self.restore_all(after + " --allow-idle")
         self.resume_expiry()
@@ -313,8 +312,8 @@ class Jobs(unittest.TestCase):
     def test_a_killed_restore_can_be_repeated(self):
         site = self.site
         self.bootstrap()
-        self.job(BACKUP, "Sharded clusters")
-        (restore,) = recipe(BACKUP, "Restore to a new cluster")
+        self.job("operate/back-up.md", "Sharded clusters")
+        (restore,) = recipe("recover/cluster.md", "Restore a cluster")
         site.kill(1, 2, 3)
         for machine, stage in (1, "restore.partial"), (2, "replaced-*"), (3, "replaced-*/wal"):
             self.on_machine(machine, f"{restore} --yes & until [ -e /var/lib/kvorum/{stage} ] || ! kill -0 $!; "
@@ -331,10 +330,10 @@ class Jobs(unittest.TestCase):
         cli = (f"redis-cli -p {site.ports[1] + 1} --tls --cacert prod/ca.crt --cert prod/client.crt "
                "--key prod/client.key")
         site.run(cli + " <<<'SET a 1\nFLUSHALL\nSET b 1\nFLUSHALL'")
-        self.job(BACKUP, "Undo a FLUSHALL")
+        self.job("recover/undo-flush.md", "Undo a FLUSHALL")
         self.assertEqual(site.run(cli + " KEYS '*'"), "b\n")
         site.run(cli + " <<<'SELECT 1\nMULTI\nSWAPDB 0 1\nFLUSHDB\nEXEC'")
-        self.assertIn("SWAPDB", self.job(BACKUP, "Undo a FLUSHALL", code=1))
+        self.assertIn("SWAPDB", self.job("recover/undo-flush.md", "Undo a FLUSHALL", code=1))
 
     def test_init_refuses_bad_input_and_overwrites_nothing(self):
         for hosts in "a a", "a ../b", "a 'b;c'", "a b c --shards 2", "a localhost":

@@ -2,7 +2,7 @@
 """crash_test.py <kvorum-server> [unittest arguments]
 
 A command that crashes the nodes is named, a crash loop is detected, and kvorum-tool makes a new cluster
-without that command. Runs the recipe "A command crashes every node" of docs/disaster-recovery.md.
+without that command. Runs the recipe "A command crashes every node" of docs/recover/crash-loop.md.
 """
 import contextlib
 import re
@@ -92,7 +92,7 @@ class Recipe(WithTool):
         wait_until(lambda enough=writer.acknowledged + 50: writer.acknowledged > enough, "writes after the snapshot")
         position = self.crash(cluster)
         writer.ending.set()
-        verify, show, restore, *starts = recipe("disaster-recovery.md", "A command crashes every node")
+        verify, show, restore, *starts = recipe("recover/crash-loop.md", "A command crashes every node")
 
         def run(line, directory, **more):
             line = line.replace("OLD-DIR", directory).replace("NEW-DIR", str(self.folder / "new"))

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """examples_test.py <kvorum-server> [unittest arguments]
 
-Runs the examples of docs/applications.md while leaders are killed. A kill rarely falls between a commit and
+Runs the examples of docs/develop/ while leaders are killed. A kill rarely falls between a commit and
 its reply, so the test also discards replies on purpose. Needs redis-py.
 """
 import concurrent.futures
@@ -208,7 +208,7 @@ class Examples(unittest.TestCase):
         self.assertIsNone(queue.take("new"))
 
     def test_the_programs_print_what_the_guide_shows(self):
-        guide = (EXAMPLES.parent / "applications.md").read_text(encoding="utf-8")
+        guide = "".join(page.read_text(encoding="utf-8") for page in EXAMPLES.parent.glob("develop/*.md"))
         rights = re.search(r"The user needs `(.*?)`", guide)[1].split()
         self.client()("ACL", "SETUSER", "app", "on", ">secret", "~*", *rights)
         login = {**os.environ, "REDIS_USER": "app", "REDISCLI_AUTH": "secret"}

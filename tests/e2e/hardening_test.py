@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """hardening_test.py <kvorum-server>
 
-Follows the checklist of docs/security.md line by line, and checks what each step promises.
+Follows the checklist of docs/operate/harden.md line by line, and checks what each step promises.
 """
 import json
 import ssl
@@ -22,7 +22,7 @@ class Hardened(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.site = site = cls.enterClassContext(Site(SERVER))
-        for line in recipe("security.md", "Hardening checklist"):
+        for line in recipe("operate/harden.md", "Harden a cluster"):
             if line.endswith("kvorum-tool status"):
                 site.start(1, 2, 3)
                 site.shards("id")

@@ -44,6 +44,7 @@ class InstallTest(unittest.TestCase):
         self.assertIn("\ndir /var/lib/kvorum\n", self.read("/etc/kvorum/kvorum.conf"))
         self.assertIn("u kvorum ", self.read("/usr/lib/sysusers.d/kvorum.conf"))
         self.assertTrue(os.path.exists(self.folder + "/usr/share/doc/kvorum/docs/deployment.md"))
+        self.assertTrue(os.path.exists(self.folder + "/usr/share/doc/kvorum/docs/recover/quorum-loss.md"))
 
     def test_the_operator_s_configuration_stays(self):
         self.install("/usr/local", destdir=self.folder)

@@ -21,7 +21,7 @@ from kvorum_tls import Authority
 
 SERVER = Path(sys.argv.pop(1)).absolute()
 DAY = 86_400
-INIT = recipe("deployment.md", "Bootstrap a cluster")[0]
+INIT = recipe("operate/install.md", "Install a cluster")[0]
 INIT_ONE = "kvorum-tool init prod kv1.example --tls"
 
 
@@ -85,8 +85,8 @@ class Certificates(WithSite):
         site = self.site
         site.run(INIT_ONE)
         self.start()
-        (issue,), (renew,) = (recipe("security.md", heading) for heading in
-                              ("Issue a certificate for a client", "Renew the certificates of init"))
+        (issue,), (renew,) = (recipe("operate/certificates.md", heading) for heading in
+                              ("Issue a certificate for a client", "Renew the certificates"))
         site.run(issue)
         site.run(issue, code=1)
         site.run(issue.replace("shop", "../shop"), code=1)

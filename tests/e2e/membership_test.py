@@ -3,7 +3,7 @@
 
 A cluster of real processes grows under load from one node to three and five, with one command for
 each new node. A dead node is replaced and a living leader removed, by the recipes of
-docs/operations.md. In the end every acknowledged write must be there. Prints what the changes cost.
+docs/operate/members.md. In the end every acknowledged write must be there. Prints what the changes cost.
 """
 import sys
 import time

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""memory_test.py SERVER: the resident memory of a real process follows its data (docs/guarantees.md)."""
+"""memory_test.py SERVER: the resident memory of a real process follows its data (docs/reference/consistency.md)."""
 import random
 import re
 import shutil

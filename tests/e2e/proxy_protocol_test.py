@@ -93,7 +93,7 @@ class Headers(unittest.TestCase):
 class BehindHaproxy(unittest.TestCase):
     def test_init_sets_up_both_sides(self):
         site, port = self.enterContext(Site(SERVER)), free_port()
-        (init,) = recipe("applications.md", "Client addresses")
+        (init,) = recipe("operate/load-balancer.md", "Client addresses")
         site.run(init.replace("192.0.2.10", "balancer.example"), code=1)
         site.run(init.replace("192.0.2.10", "127.0.0.1,::1") + f" --audit admin --balancer 127.0.0.1:{port}")
         site.start(1, 2, 3)

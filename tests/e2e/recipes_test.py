@@ -106,11 +106,13 @@ class Recipes(unittest.TestCase):
             words[at] = self.path(f"NEW-DIR-{words[at + 1]}")
         if words[0] in ("backup", "migrate") or "--to" in words:
             words += self.connection_options
+        elif words[0] == "call":
+            words[1:1] = self.connection_options
         done = subprocess.run([os.path.join(BINARIES, "kvorum-tool"), *self.local(words)], cwd=self.folder.name,
                               env=self.environment,
                               capture_output=True, text=True, timeout=120, check=False)
         self.assertEqual(done.returncode, 0, f"{words}: {done.stderr}")
-        return done.stdout
+        return done.stdout.strip() if words[0] == "call" else done.stdout
 
     def start(self, words):
         number = int(words[words.index("--node-id") + 1])
@@ -226,7 +228,7 @@ class Operations(Recipes):
 
     def test_what_happened(self):
         self.grow()
-        (line,) = recipe("monitoring.md", "Event log")
+        (line,) = recipe("reference/events.md", "Event log")
         for number in self.servers:
             host = next(h for h, m in self.machines.items() if m.port == self.port_of[number])
             os.symlink(self.machines[host].folder, os.path.join(self.folder.name, f"node-{number}"))
@@ -321,7 +323,7 @@ class Secured(ThreeNodes):
 
 class Backups(Secured):
     def back_up(self):
-        (line,) = recipe("backup-and-recovery.md", "Take a backup")
+        (line,) = recipe("operate/back-up.md", "Take a backup")
         self.assertRegex(self.run_line(line), rf"{len(CARTS) + 1} keys .* verified")
 
     def setUp(self):
@@ -332,11 +334,11 @@ class Backups(Secured):
     def test_lost_keys_come_back(self):
         self.send("FLUSHALL")
         self.send("SET", "cart:0", "newer")
-        (line,) = recipe("backup-and-recovery.md", "Restore keys into a running cluster")
+        (line,) = recipe("recover/keys.md", "Restore keys into a running cluster")
         self.run_line(line)
         self.assertEqual({key: self.send("GET", key) for key in [*CARTS, "other"]},
                          CARTS | {"cart:0": b"newer", "other": None})
-        (line,) = recipe("backup-and-recovery.md", "Export an RDB file")
+        (line,) = recipe("operate/migrate-to-redis.md", "Export an RDB file")
         self.assertIn(f"{len(CARTS) + 1} keys", self.run_line(line))
         subprocess.run(["redis-check-rdb", self.path("dump.rdb")], check=True, capture_output=True, timeout=60)
 
@@ -368,7 +370,7 @@ class PointInTimeRecovery(Secured):
                    "the archive's snapshot, and a later time than that of the last write")
         self.send("FLUSHALL")
         self.send("SET", "since", 1)
-        self.find, self.dry_run, self.undo = recipe("backup-and-recovery.md", "Undo any command")
+        self.find, self.dry_run, self.undo = recipe("recover/undo-command.md", "Undo any command")
 
     def find_flushall(self):
         found = wait_until(lambda: self.run_line(self.find), "the FLUSHALL in the log")
@@ -428,7 +430,7 @@ class Trouble(Secured):
         self.kill(1)
         self.examples["1000"] = "1"
         verify, dump, snapshot = (self.run_line(line.replace("DIR", self.machine("kv1").folder))
-                                  for line in recipe("operations.md", "The data directory"))
+                                  for line in recipe("reference/files.md", "The data directory"))
         self.assertRegex(verify, r"last index \d+ term \d+")
         self.assertGreaterEqual(len(dump.splitlines()), 20)
         self.assertIn(".snap", snapshot)
@@ -448,7 +450,7 @@ class Sharding(Secured):
         self.assertEqual(self.run_line(split), "OK")
         wait_until(lambda: self.run_line(show).split().count("slots") == 2, "both shards in RAFT GROUPS")
         self.assert_has_carts()
-        backup, verify = recipe("backup-and-recovery.md", "Sharded clusters")
+        backup, verify = recipe("operate/back-up.md", "Sharded clusters")
         self.assertIn("all slots at one moment", self.run_line(backup))
         self.assertEqual(self.run_line(verify).count("verified"), 2)
         self.shards = [fields_of(shard) for shard in self.ask(1, "RAFT", "GROUPS")]
@@ -457,8 +459,8 @@ class Sharding(Secured):
         self.assertEqual(self.ask(self.wait_for_voters(4, 5, 6), "FLUSHALL"), "OK")
 
     def test_keys_come_back_from_a_backup_from_the_archive_and_without_one(self):
-        (restore,) = recipe("backup-and-recovery.md", "Restore keys into a running cluster")
-        (export,) = recipe("backup-and-recovery.md", "Export an RDB file")
+        (restore,) = recipe("recover/keys.md", "Restore keys into a running cluster")
+        (export,) = recipe("operate/migrate-to-redis.md", "Export an RDB file")
         self.flush_new_shard()
         self.wait_for_replication(4)
         self.undo_without_archive("kv4")
@@ -473,7 +475,7 @@ class Sharding(Secured):
         wait_until(lambda: glob.glob(self.path(f"archive/{history}*.snap")), "the new shard's archive")
         self.flush_new_shard()
         find, _, undo = (f"{line} --history {history}"
-                         for line in recipe("backup-and-recovery.md", "Undo any command"))
+                         for line in recipe("recover/undo-command.md", "Undo any command"))
         wait_until(lambda: self.run_line(find).count("\n") == 4, "the last FLUSHALL in the archive")
         self.examples["5112.3"] = self.run_line(find).splitlines()[-1].split()[0]
         self.run_line(undo)
@@ -494,7 +496,7 @@ class Sharding(Secured):
         self.examples |= {"6412908335": self.info(1)["cluster_id"], "5e1f0c2a9b7d3e41": self.shards[1]["group"]}
         self.kill(4, 5, 6)
         self.configure(f"cluster-nodes {self.members(7, 8, 9)}")
-        for line in recipe("backup-and-recovery.md", "Replace a lost shard"):
+        for line in recipe("recover/lost-shard.md", "Replace a lost shard"):
             for number in "789":
                 self.run_line(re.sub(r"(?<=DIR |-id )7\b", number, line))
         wait_until(lambda: all(self.info(n).get("ready") for n in (7, 8, 9)), "the new nodes")
@@ -503,7 +505,7 @@ class Sharding(Secured):
 
     def test_back_up_one_shard(self):
         # Each key is in the backup of exactly one shard.
-        (backup,) = recipe("backup-and-recovery.md", "Take a backup")
+        (backup,) = recipe("operate/back-up.md", "Take a backup")
         wait_until(lambda: not any(self.info(n)["removes_moved_keys"] for n in self.servers), "moved keys are removed")
         counts = [int(re.search(r"(\d+) keys", self.run_line(backup.replace("kv1", host)))[1])
                   for host in ("kv1", "kv4")]
@@ -555,7 +557,7 @@ class Migration(Secured):
 
     def test_from_redis_step_by_step(self):
         self.prepare_import()
-        backlog, follow, at_kvorum, pause, at_redis, cut_over = recipe("migration.md", "Step by step")
+        backlog, follow, at_kvorum, pause, at_redis, cut_over = recipe("migration.md", "Manual steps")
         self.assertEqual([self.run_line(backlog), self.run_line(follow)], ["OK", "OK"])
         wait_until(lambda: self.field(at_kvorum, "master_link_status") == "up", "the full sync")
         self.redis("SET", "last", "write")
@@ -569,7 +571,7 @@ class Migration(Secured):
 
     def test_from_redis_with_the_tool(self):
         self.prepare_import()
-        (line,) = recipe("migration.md", "With the tool")
+        (line,) = recipe("operate/migrate-from-redis.md", "Migrate from Redis")
         self.run_line(shlex.join([*line.split(), "--yes", *(re.sub("^--", "--from-", word)
                                                               for word in self.connection_options)]))
         self.assert_holds_writes(self.machine("redis").port)
@@ -577,11 +579,11 @@ class Migration(Secured):
         self.assertEqual(self.send("SET", "after", 1), "OK")
 
     def test_to_redis(self):
-        follow, *pauses, cut_over = recipe("migration.md", "Migration to Redis")
+        follow, pause, cut_over = recipe("operate/migrate-to-redis.md", "Migrate to Redis")
         self.assertEqual(self.run_line(follow), "OK")
         wait_until(lambda: info(self.redis)["master_link_status"] == "up", "the full sync")
         self.send("SET", "last", "write")
-        self.assertEqual([self.run_line(line) for line in pauses], ["OK"] * 3)
+        self.assertEqual([line.split()[-1] for line in self.run_line(pause).splitlines()], ["OK"] * 3)
         with self.connect(self.port_of[self.wait_for_voters(1, 2, 3)]) as leader:
             offset = int(info(leader)["stream_offset"])
         wait_until(lambda: int(info(self.redis)["slave_repl_offset"]) >= offset, "the offset of Kvorum")

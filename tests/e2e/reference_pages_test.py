@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """reference_pages_test.py <kvorum-server> <kvorum-tool>
 
-docs/kvorum-tool.md and docs/raft-commands.md are not generated. They must name the commands, options
-and fields that the programs have.
+docs/reference/kvorum-tool.md and docs/reference/raft-commands.md are not generated. They must name the commands,
+options and fields that the programs have.
 """
 import json
 import re
@@ -15,7 +15,7 @@ from kvorum_cluster import Cluster
 from kvorum_manual import DOCS
 
 SERVER, TOOL = sys.argv.pop(1), sys.argv.pop(1)
-TOOL_PAGE, RAFT_PAGE = "kvorum-tool.md", "raft-commands.md"
+TOOL_PAGE, RAFT_PAGE = "reference/kvorum-tool.md", "reference/raft-commands.md"
 
 
 def tool(*words: str) -> str:

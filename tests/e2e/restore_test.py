@@ -2,8 +2,8 @@
 """restore_test.py <kvorum-server> <kvorum-tool>
 
 A new cluster from a snapshot file that was copied while the old one ran, and from the directory of
-the last node of a cluster that has lost its majority. Follows docs/backup-and-recovery.md,
-and docs/disaster-recovery.md, "Quorum loss".
+the last node of a cluster that has lost its majority. Follows docs/recover/cluster.md,
+and docs/recover/quorum-loss.md.
 """
 import glob
 import os

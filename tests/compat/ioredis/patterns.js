@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The patterns of docs/applications.md that use XCAPTURE and conditional EXEC. ../README.md has the checks.
+// The patterns of docs/develop/ that use XCAPTURE and conditional EXEC. ../README.md has the checks.
 import assert from "node:assert/strict";
 import { setTimeout as pause } from "node:timers/promises";
 import Redis from "ioredis";
