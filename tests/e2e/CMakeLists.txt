@@ -74,19 +74,20 @@ add_test(NAME judge_rights COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/te
   $<TARGET_FILE:kvorum-server>)
 set_tests_properties(judge_rights PROPERTIES TIMEOUT 300 LABELS judge)
 
-# docs/commands.md must agree with the server.
+# docs/reference/commands.md must agree with the server.
 add_test(NAME commands_page COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/scripts/commands-page
   --check $<TARGET_FILE:kvorum-server>)
 set_tests_properties(commands_page PROPERTIES TIMEOUT 60 LABELS e2e)
 
-# docs/kvorum-tool.md and docs/raft-commands.md must agree with the programs.
+# docs/reference/kvorum-tool.md and docs/reference/raft-commands.md must agree with the programs.
 kvorum_e2e(reference_pages_test WITH ${SERVER} $<TARGET_FILE:kvorum-tool>)
 
-# The examples of docs/applications.md. python3-redis is installed for the distribution's Python only.
+# The examples of docs/develop/. python3-redis is installed for the distribution's Python only.
 add_test(NAME examples_test COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/examples_test.py ${SERVER})
-set_tests_properties(examples_test PROPERTIES TIMEOUT 300 LABELS e2e)
+add_test(NAME task_pages_test COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/task_pages_test.py ${SERVER})
+set_tests_properties(examples_test task_pages_test PROPERTIES TIMEOUT 300 LABELS e2e)
 
-# docs/metrics.md must agree with the server.
+# docs/reference/metrics.md must agree with the server.
 add_test(NAME metrics_page COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/scripts/metrics-page
   --check ${SERVER})
 set_tests_properties(metrics_page PROPERTIES TIMEOUT 120 LABELS e2e)

@@ -1,0 +1,124 @@
+# SPDX-License-Identifier: Apache-2.0
+"""task_pages_test.py <kvorum-server>
+
+Follows task pages of the manual on the cluster of kvorum-tool init --tls. Needs redis-py.
+"""
+import re
+import shutil
+import sys
+import textwrap
+import unittest
+from pathlib import Path
+
+from kvorum_cluster import ReplyError, wait_until
+from kvorum_manual import DOCS, recipe
+from kvorum_site import Site
+from redis_server import Redis
+
+SERVER = Path(sys.argv.pop(1)).resolve()
+INIT, CHECK = recipe("operate/install.md", "Install a cluster")
+
+
+class Tasks(unittest.TestCase):
+    def bootstrap(self, more: str = "") -> Site:
+        site = self.enterContext(Site(SERVER))
+        site.run(INIT + more)
+        site.start(*site.configs)
+        site.shards("id")
+        return site
+
+    def test_a_first_start_without_one_node(self) -> None:
+        site = self.enterContext(Site(SERVER))
+        site.run(INIT)
+        site.start(1, 2)
+        (begin,) = recipe("deployment.md", "The first start")
+        for machine in site.running:
+            wait_until(lambda n=machine: "PONG" in site.run(f"kvorum-tool call kv{n}.example PING || true"), "a reply")
+        self.assertEqual(site.run(begin), "OK\n")
+        site.run(begin.replace("kv1", "kv2") + " || true")  # it may have joined node 1 already
+        self.assertEqual(site.send("SET", "key", 1), "OK")
+
+    def test_a_migration_from_redis_without_tls(self) -> None:
+        site, redis = self.bootstrap(), self.enterContext(Redis())
+        redis("SET", "key", "moved")
+        (line,) = recipe("operate/migrate-from-redis.md", "Migrate from Redis")
+        site.run(line.replace("redis.example:6379", f"127.0.0.1:{redis.port}"))
+        self.assertEqual(site.send("GET", "key"), b"moved")
+        self.assertEqual(site.send("SET", "key", 1), "OK")
+
+    def test_a_first_connection(self) -> None:
+        site = self.bootstrap()
+        (program,) = re.findall(r"```python\n(.*?)```", (DOCS / "develop/connect.md").read_text("utf-8"), re.S)
+        for machine in site.running:
+            local = program.replace("kv1.example", "127.0.0.1").replace("6479", str(site.ports[machine] + 1))
+            (site.folder / "first.py").write_text(textwrap.dedent(local))
+            self.assertEqual(site.run(f"{sys.executable} first.py"), "hello\n")
+
+    def test_a_cache_evicts_also_after_a_restart(self) -> None:
+        site = self.bootstrap()
+        configure, watch = recipe("develop/cache.md", "Run a cache")
+        self.assertEqual(site.run(configure.replace("1gb", "2mb")), "OK\n")
+        site.kill(1, 2, 3)
+        site.start(1, 2, 3)
+        site.shards("id")
+        with site.connect(site.ports[2] + 1) as client:
+            for number in range(200):
+                self.assertEqual(client("SET", number, "x" * 20_000), "OK")
+            wait_until(lambda: client("DBSIZE") < 110, "evictions")
+            client("GET", 199)
+        wait_until(lambda: "hit rate" in site.run(watch), "the hit rate")
+
+    def test_a_user_and_its_next_password(self) -> None:
+        site = self.bootstrap()
+        add, remove = recipe("operate/users.md", "Rotate a password")
+        for line in *recipe("operate/users.md", "Create a user"), add:
+            self.assertEqual(site.run(line), "OK\n")
+        with site.connect(site.ports[1] + 1) as client:
+            for password in "old-password", "new-password":
+                client("AUTH", "shop", password)
+            site.run(remove)
+            self.assertEqual(client("SET", "cart:7", 1), "OK")
+            self.assertRaisesRegex(ReplyError, "NOPERM", client, "GET", "other")
+            self.assertRaisesRegex(ReplyError, "WRONGPASS", client, "AUTH", "shop", "old-password")
+
+    def test_remove_a_shard_and_restore_an_earlier_backup(self) -> None:
+        site = self.bootstrap(" kv4.example kv5.example kv6.example --shards 2")
+        for number in range(20):
+            site.send("SET", number, 1)
+        site.send("SET", "key", "saved")
+        site.run(recipe("operate/back-up.md", "Sharded clusters")[0])
+        for heading in "Rebalance the shards", "Remove a shard":
+            site.run(*recipe("operate/shards.md", heading))
+        site.kill(4, 5, 6)
+        site.run("sed -i '/^cluster-shard 8192-/d; s/^cluster-shard 0-8191/cluster-shard 0-16383/' prod/*/kvorum.conf")
+        self.assertEqual(site.shards("slots"), ["0-16383"])
+        self.assertEqual(site.send("EXISTS", *range(20)), 20)
+        site.send("FLUSHALL")
+        site.kill(1, 2, 3)
+        self.restore(site, site.folder / "kvorum", "recover/cluster.md", "Restore into other shards")
+        self.assertEqual(site.send("EXISTS", *range(20)), 20)
+
+    def restore(self, site: Site, backup: Path, page: str, heading: str) -> None:
+        (line,) = recipe(page, heading)
+        for config in (site.configs[machine] for machine in (1, 2, 3)):
+            site.run(line.replace("/backup/kvorum", str(backup)).replace("/etc/kvorum/kvorum.conf", str(config)))
+        site.start(1, 2, 3)
+        site.shards("id")
+        self.assertEqual(site.send("GET", "key"), b"saved")
+
+    def test_a_drill_with_the_old_password(self) -> None:
+        old, new = self.bootstrap(), self.enterContext(Site(SERVER))
+        old.send("SET", "key", "saved")
+        old.run(*recipe("operate/back-up.md", "Take a backup"))
+        old.send("SET", "key", "later")
+        backup = old.folder / "kvorum.snap"
+        new.run(INIT)
+        for password in new.files.rglob("password"):
+            shutil.copy(old.files / "password", password)
+        self.restore(new, backup, "recover/new-machines.md", "Restore on new machines")
+        new.run(CHECK)
+        self.assertEqual(old.send("GET", "key"), b"later")
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
