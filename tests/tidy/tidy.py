@@ -11,6 +11,8 @@ import subprocess
 import sys
 import urllib.parse
 
+import manual_rules
+
 MAX_FILE_LINES = 1000
 MAX_FUNCTION_LINES = 70
 
@@ -392,6 +394,7 @@ class Tidy:
 
     def run(self):
         files = self.files()
+        version = manual_rules.version_of(self.root)
         for path in files:
             if path.suffix not in TEXT:
                 continue
@@ -403,6 +406,8 @@ class Tidy:
             self.licence(path, text)
             if path.suffix == ".md":
                 self.links(path, text)
+                for at, what in manual_rules.page_faults(str(path), text, version):
+                    self.say(path, line_of(text, at), what)
             if path.parts[:2] != ("tests", "tidy"):
                 self.pages(path, text)
             if path.suffix in (".h", ".cc", ".py"):
@@ -417,6 +422,9 @@ class Tidy:
             if path.suffix in (".h", ".cc") and within(room(path), ("server/node",)):
                 self.row_names(path, text)
         self.readmes(set(files))
+        if version:
+            for page, what in manual_rules.lost_answers(self.root):
+                self.say(page, 0, what)
         return self.findings
 
 

@@ -4,6 +4,7 @@ import pathlib
 import tempfile
 import unittest
 
+import manual_rules
 from tidy import Tidy, functions
 
 HEAD = "// SPDX-License-Identifier: Apache-2.0\n"
@@ -35,6 +36,34 @@ class TidyTest(unittest.TestCase):
         for test in ('row.name == "get"', 'step->name != "get"', 'row.name.starts_with("eval")'):
             self.finds("name is compared", "server/node/dispatch/dispatcher.cc", HEAD + f"bool is = {test};\n")
         self.clean("server/node/dispatch/dispatcher.cc", HEAD + 'bool is = row.name == "subscribe";\n')
+
+    def test_older_releases_in_the_manual(self):
+        text = "Release 0.4.0. It has [feature level](README.md) 9.\n"
+        self.finds("older releases", "docs/operate.md", text, count=2)
+        self.clean("docs/upgrading.md", text)
+        self.clean("docs/internals/a.md", "Release 0.4.0\n")
+        self.clean("docs/a.md", "127.0.0.1, 0.0.0.0 and Lua 5.1.5\n")
+
+    def test_measured_figures_in_the_manual(self):
+        for text in "48,708/s", "a median of 21 ms", "at commit 5593c2a1", "| 0.75 x |":
+            self.finds("measured figure", "docs/a.md", text)
+            self.clean("docs/a.md", f"<!-- figures: a -->\n{text}\n<!-- end -->\nThe limit is 64 MiB/s.")
+
+    def test_long_cells_in_the_manual(self):
+        self.finds("make it a section", "docs/a.md", "| One. **Two.** `three` too. Four. |\n")
+        self.clean("docs/a.md", "| One. Two `a. B`. Three. | Four. |\n")
+
+    def test_what_releases_name_in_the_manual(self):
+        self.assertTrue(manual_rules.version_of(pathlib.Path(__file__).resolve().parents[2]))
+        with tempfile.TemporaryDirectory() as folder:
+            root = pathlib.Path(folder)
+            (root / "docs").mkdir()
+            (root / "CMakeLists.txt").write_text("project(kvorum VERSION 0.7.0)")
+            (root / "docs/troubleshooting.md").write_text("## Capacity alerts\n[Node alerts](.) [Quorum loss](.)")
+            found = "\n".join(Tidy(root).run())
+        for lost in "docs/limits.md", "#Node alerts", "Two clusters":
+            self.assertIn(lost, found)
+        self.assertNotRegex(found, "Capacity alerts|Quorum loss")
 
     def test_arrows(self):
         allowed = {
