@@ -33,6 +33,7 @@ install:        ## install programs, configuration, systemd unit and manual: PRE
 package:        ## build a Debian package: build/kvorum_*.deb; OPTIMIZED=no is quicker
 	@scripts/package
 
+
 cluster:        ## start three local nodes with data in ./kvorum-data; TLS=1 enables TLS
 	@scripts/build release server
 	@scripts/cluster start
@@ -151,6 +152,7 @@ bench-tls:      ##bench TLS costs, the cluster of `init --tls` behind HAProxy, a
 bench-page:     ##bench measure the generated tables of benchmark/README.md again; needs root
 	@scripts/install-packages build bench compat distance
 	@benchmark/run page $(ARGS)
+	@scripts/copy-figures
 
 failover:       ##bench failover time, compared with etcd, Sentinel and Cluster: TRIALS=20
 	@scripts/install-packages build bench
