@@ -161,16 +161,13 @@ Status UseAuthorities(SSL_CTX* context, const TlsFiles& files, CertificateFacts*
   return first->serial.empty() ? invalid : Status::Ok();
 }
 
-// If the file has no chain, OpenSSL builds and verifies one from the CAs in each handshake. It must
-// still do so for intermediate CAs, because the right one may depend on the date.
+// If the file has no chain, OpenSSL builds and verifies one from the CAs in each handshake. With
+// several CAs it must still do so, because the right chain may depend on the date.
 void BuildChainOnce(SSL_CTX* context) {
-  const auto length = [context] {
-    STACK_OF(X509)* chain = nullptr;
-    SSL_CTX_get0_chain_certs(context, static_cast<void*>(&chain));
-    return sk_X509_num(chain);
-  };
-  if (length() <= 0 && SSL_CTX_build_cert_chain(context, 0) == 1 && length() > 1)
-    SSL_CTX_clear_chain_certs(context);
+  STACK_OF(X509)* chain = nullptr;
+  SSL_CTX_get0_chain_certs(context, static_cast<void*>(&chain));
+  const auto* const cas = X509_STORE_get0_objects(SSL_CTX_get_cert_store(context));
+  if (sk_X509_num(chain) <= 0 && sk_X509_OBJECT_num(cas) == 1) SSL_CTX_build_cert_chain(context, 0);
 }
 
 Status UseOptions(SSL_CTX* context, const TlsSettings& settings) {
