@@ -26,11 +26,13 @@ class TlsDesk {
   TlsDesk(const TlsDesk&) = delete;
   TlsDesk& operator=(const TlsDesk&) = delete;
 
-  // False: the greeter holds `room` sockets already, so this one was closed.
+  // False: the greeter holds `room` sockets already, so this one or a stalled one is closed.
   bool Greet(ClientSocket socket, PortKind kind, Preamble preamble, size_t room) {
-    if (greeter_.held() >= room) return false;
-    greeter_.Greet(socket.release(), kind, preamble);
-    return true;
+    constexpr size_t kMostUndecided = 16;
+    const size_t held = greeter_.held();
+    if (held < room + kMostUndecided)
+      greeter_.Greet(socket.release(), kind, preamble, held >= room);
+    return held < room;
   }
   void Stop() { (void)bell_.release(); }
 

@@ -20,6 +20,8 @@
 namespace kvorum::server {
 namespace {
 
+// If younger handshakes were displaced too, none might finish in a crowd.
+constexpr Micros kDisplaceableAfterUs = 1'000'000;
 constexpr int kLookEveryMs = 250;
 constexpr Micros kComplainEveryUs = 60'000'000;
 constexpr size_t kMostComplaints = 64;
@@ -30,7 +32,7 @@ constexpr uint64_t kWake = 0;  // in the place of a guest's number
 // Clients that connect together wait for this thread, and often for their own process too.
 Micros PatienceBeside(uint64_t others) {
   constexpr Micros kLeastUs = 5'000'000;
-  constexpr Micros kForEachUs = 5'000;
+  constexpr Micros kForEachUs = 25'000;
   constexpr Micros kMostUs = 30'000'000;
   return std::min(kLeastUs + kForEachUs * static_cast<Micros>(others), kMostUs);
 }
@@ -81,11 +83,11 @@ Status TlsGreeter::Start() {
   return thread_.Start("kvorum-tls", [this] { Loop(); });
 }
 
-void TlsGreeter::Greet(int socket, PortKind kind, Preamble preamble) {
+void TlsGreeter::Greet(int socket, PortKind kind, Preamble preamble, bool lacks_room) {
   ++held_;
   {
     const std::lock_guard lock(mutex_);
-    new_.push_back({{socket, kind}, preamble});
+    new_.push_back({.arrival = {socket, kind}, .awaited = preamble, .lacks_room = lacks_room});
   }
   (void)::eventfd_write(wake_, 1);
 }
@@ -113,10 +115,15 @@ void TlsGreeter::Loop() {
     while (!guests_.empty()) {
       const auto& [number, guest] = *guests_.begin();
       if (BootMicros() - guest.since < PatienceBeside(guest.ahead + last_number_ - number)) break;
-      Drop(number, guest.awaited.proxy_header ? "its PROXY header did not come in time"
-                                              : "the handshake was not finished in time");
+      DropOldest();
     }
   }
+}
+
+void TlsGreeter::DropOldest() {
+  const auto& [number, guest] = *guests_.begin();
+  Drop(number, guest.awaited.proxy_header ? "its PROXY header did not come in time"
+                                          : "the handshake was not finished in time");
 }
 
 void TlsGreeter::Admit() {
@@ -133,7 +140,13 @@ void TlsGreeter::Admit() {
     const uint64_t number = ++last_number_;
     guests_[number] = {std::move(guest.arrival), guest.awaited, HostOf(socket), BootMicros(),
                        guests_.size()};
-    if (!Watch(set_, socket, EPOLLIN | EPOLLOUT | EPOLLET, number)) Drop(number, "no memory");
+    if (guest.lacks_room && BootMicros() - guests_.begin()->second.since < kDisplaceableAfterUs) {
+      Drop(number, "");
+    } else if (!Watch(set_, socket, EPOLLIN | EPOLLOUT | EPOLLET, number)) {
+      Drop(number, "no memory");
+    } else if (guest.lacks_room) {
+      DropOldest();
+    }
   }
 }
 

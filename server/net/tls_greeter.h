@@ -37,8 +37,8 @@ class TlsGreeter {
   TlsGreeter& operator=(const TlsGreeter&) = delete;
 
   Status Start();
-  // Takes the socket.
-  void Greet(int socket, PortKind kind, Preamble preamble);
+  // Takes the socket. `lacks_room`: it displaces a stalled client, or is closed.
+  void Greet(int socket, PortKind kind, Preamble preamble, bool lacks_room);
   // A descriptor that is readable while TakeGreeted has clients.
   [[nodiscard]] int bell() const { return bell_; }
   std::vector<Arrival> TakeGreeted();
@@ -58,10 +58,12 @@ class TlsGreeter {
     std::string address;
     Micros since = 0;
     size_t ahead = 0;  // the guests at its arrival
+    bool lacks_room = false;
   };
 
   void Loop();
   void Admit();
+  void DropOldest();
   void Step(uint64_t number);
   // False: the guest waits, or was dropped.
   bool ReadProxyHeader(uint64_t number);

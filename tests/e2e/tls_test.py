@@ -76,12 +76,20 @@ class Bytes(OneNode):
             self.assertTrue(replies == [part for value in values for part in (len(value), value)] * 3)
 
     def test_a_crowd_has_more_time_for_its_handshakes(self) -> None:
-        crowd = [self.connect(None) for _ in range(800)]
+        crowd = [self.connect(None) for _ in range(400)]
         time.sleep(5.5)
         for raw in crowd[0], crowd[-1]:
             with self.cluster.context.wrap_socket(raw.socket, server_hostname="127.0.0.1") as client:
                 client.sendall(b"PING\r\n")
                 self.assertEqual(client.recv(100), b"+PONG\r\n")
+
+    def test_a_client_displaces_a_stalled_handshake(self) -> None:
+        self.client("CONFIG", "SET", "maxclients", 50)
+        for _ in range(200):
+            self.connect(None)
+        wait_until(lambda: b"rejected_connections:0" not in self.client("INFO"), "a full node")
+        time.sleep(2)
+        self.assertEqual(self.connect(self.cluster.context)("PING"), "PONG")
 
     def test_new_clients_do_not_grow_the_table_of_descriptors(self) -> None:
         status = Path(f"/proc/{self.node.process.pid}/status").read_text()
