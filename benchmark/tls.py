@@ -41,7 +41,7 @@ def cost_us(system: System, requests: int, options: str) -> float:
 
 
 def costs(options: argparse.Namespace) -> None:
-    table.header("One node's CPU time:", "load", "Kvorum, µs", "relative to Valkey", "relative to Redis")
+    table.header("", "one node's CPU time for", "Kvorum, µs", "relative to Valkey", "relative to Redis")
     with ExitStack() as stack:
         systems = [stack.enter_context(closing(start(options.folder))) for start in (
             kvorum(options.server, 1, tls=True), redis(options.valkey, *ALWAYS, tls=True),
@@ -65,7 +65,7 @@ def measure_mix(deployment: Deployment, system: System, clients: int, seconds: f
 
 
 def deployed(options: argparse.Namespace, deployment: Deployment) -> None:
-    table.header("Behind HAProxy:", "clients", "server", "requests/s", "GET p50; p99, ms", "SET p50; p99, ms",
+    table.header("", "clients", "behind HAProxy", "requests/s", "GET p50; p99, ms", "SET p50; p99, ms",
                  "each node's CPU, µs", "HAProxy's CPU, µs")
     with closing(deployment.kvorum(options.server)) as ours, closing(deployment.valkey(options.valkey)) as theirs:
         for clients in (3, 51):
@@ -80,7 +80,7 @@ def deployed(options: argparse.Namespace, deployment: Deployment) -> None:
 
 
 def storm(options: argparse.Namespace, deployment: Deployment) -> None:
-    table.header(f"{options.storm:,} new clients at once:", "at", "served", "seconds", "elections",
+    table.header("", f"{options.storm:,} new clients at", "served", "seconds", "elections",
                  "others' GET p99 before; during, ms", "others' SET p99 before; during, ms")
     steady = (*MIX, "--clients", 12, "--rate", 2000, "--warmup", 1, "--duration", 4)
     with closing(deployment.kvorum(options.server)) as system, ThreadPoolExecutor(1) as pool:
