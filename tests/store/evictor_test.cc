@@ -9,6 +9,7 @@
 #include <set>
 #include <string>
 
+#include "store/command/opcode.h"
 #include "tests/store/fixture.h"
 
 namespace kvorum::store {
