@@ -12,8 +12,7 @@ ClientListener::ClientListener(EventLoop& loop, const MovingAcceptor& socket, Ac
     : loop_(loop),
       acceptor_(loop.watched_sockets(), socket.protocol, socket.descriptor),
       accepted_(std::move(accepted)),
-      pause_(loop.executor()),
-      has_tls_(socket.tls) {}
+      pause_(loop.executor()) {}
 
 bool ClientListener::Start() {
   acceptor_.non_blocking(true);
@@ -29,10 +28,9 @@ void ClientListener::Close() {
 }
 
 void ClientListener::OnReady(Readiness /*readiness*/) {
-  // More TLS clients would delay this turn, and then only wait for their handshakes.
-  const int most = has_tls_ ? 16 : 128;
+  constexpr int kAcceptsPerEvent = 128;
   if (is_paused_) return;
-  for (int i = 0; i < most; ++i) {
+  for (int i = 0; i < kAcceptsPerEvent; ++i) {
     boost::system::error_code error;
     ClientSocket socket = acceptor_.accept(error);
     if (error == boost::asio::error::would_block) return;

@@ -35,7 +35,6 @@ class ClientListener final : private SocketWatcher {
   ClientAcceptor acceptor_;
   Accepted accepted_;
   boost::asio::steady_timer pause_;
-  bool has_tls_;
   bool is_paused_ = false;
 };
 
