@@ -2,7 +2,7 @@
 # docker build -t kvorum .
 # docker run -p 127.0.0.1:6379:6379 -v kvorum:/data kvorum
 
-# 12 works too, but its OpenSSL is slower.
+# 12 works too, but its OpenSSL is slower at some handshakes.
 ARG DEBIAN=13
 
 FROM debian:${DEBIAN}-slim AS build
