@@ -31,7 +31,7 @@ size_t RoundingOf(size_t bytes) {
   return block_sizes::kBytes[block_sizes::ClassOf(bytes)] - bytes;
 }
 
-size_t BlocksInSlab(size_t size) { return block_sizes::kSlabRoom / block_sizes::kBytes[size]; }
+uint32_t BlocksInSlab(size_t size) { return block_sizes::kSlabRoom / block_sizes::kBytes[size]; }
 
 }  // namespace
 
@@ -87,14 +87,14 @@ RecordHeap::Slab* RecordHeap::NewSlab(size_t size) {
   auto* const slab = new (pool_.PlaceOf(number))
       Slab{.heap = this, .number = number, .size = static_cast<uint8_t>(size)};
   ASAN_POISON_MEMORY_REGION(slab + 1, kSlabBytes - sizeof(Slab));
-  ++sizes_[size].slabs;
+  if (++sizes_[size].slabs > 1) ++surplus_slabs_;
   Link(slab);
   return slab;
 }
 
 void RecordHeap::Release(Slab* slab) {
   slab->drains ? SetDraining(slab, false) : Unlink(slab);
-  --sizes_[slab->size].slabs;
+  if (--sizes_[slab->size].slabs > 0) --surplus_slabs_;
   pool_.GiveBack(slab->number);
 }
 
@@ -119,6 +119,10 @@ void* RecordHeap::Allocate(size_t bytes) {
   const size_t size = block_sizes::ClassOf(bytes);
   ++sizes_[size].blocks;
   Slab* const slab = sizes_[size].with_room != nullptr ? sizes_[size].with_room : NewSlab(size);
+  if (size_t{++sizes_[size].in_last} * block_sizes::kBytes[size] > block_sizes::kSlabRoom) {
+    sizes_[size].in_last = 1;
+    --surplus_slabs_;
+  }
   void* const block = slab->Take(block_sizes::kBytes[size]);
   if (!slab->HasRoom(block_sizes::kBytes[size])) Unlink(slab);
   return block;
@@ -134,6 +138,10 @@ void RecordHeap::Free(void* place, size_t bytes) {
   }
   const size_t size = block_sizes::ClassOf(bytes);
   --sizes_[size].blocks;
+  if (--sizes_[size].in_last == 0 && sizes_[size].blocks > 0) {
+    sizes_[size].in_last = BlocksInSlab(size);
+    ++surplus_slabs_;
+  }
   freed_bytes_ += block_sizes::kBytes[size];
   Slab* const slab = Slab::Of(place);
   if (!slab->HasRoom(block_sizes::kBytes[size]) && !slab->drains) Link(slab);
@@ -160,14 +168,6 @@ void* RecordHeap::Resize(void* place, size_t bytes, size_t new_bytes) {
 // A size keeps one slab without blocks, as in Free.
 size_t RecordHeap::NeededSlabs(size_t size) const {
   return (std::max<size_t>(sizes_[size].blocks, 1) - 1) / BlocksInSlab(size) + 1;
-}
-
-size_t RecordHeap::SurplusSlabs() const {
-  size_t surplus = 0;
-  for (size_t size = 0; size < sizes_.size(); ++size) {
-    if (sizes_[size].slabs > 1) surplus += sizes_[size].slabs - NeededSlabs(size);
-  }
-  return surplus;
 }
 
 RecordHeap::Slab* RecordHeap::InUse(SlabPool::Number number) const {

@@ -70,7 +70,7 @@ class RecordHeap {
   // So many bytes of slabs were freed since the start.
   [[nodiscard]] uint64_t freed_bytes() const { return freed_bytes_; }
   // So many slabs would become unused if all blocks were packed.
-  [[nodiscard]] size_t SurplusSlabs() const;
+  [[nodiscard]] size_t SurplusSlabs() const { return surplus_slabs_; }
   // Lets the slab drain if it is in use, has room, is at most `quarters` full, and its size has
   // slabs to spare.
   void DrainIfSurplus(SlabPool::Number number, size_t quarters);
@@ -91,6 +91,7 @@ class RecordHeap {
     size_t blocks = 0;
     uint32_t slabs = 0;
     uint32_t draining = 0;  // of these
+    uint32_t in_last = 0;   // blocks in the last slab, if all were packed
   };
 
   Slab* NewSlab(size_t size);
@@ -105,6 +106,7 @@ class RecordHeap {
   size_t blocks_ = 0;  // blocks in use, large ones included
   size_t bytes_ = 0;
   size_t rounding_bytes_ = 0;
+  size_t surplus_slabs_ = 0;
   uint64_t freed_bytes_ = 0;
   SlabPool pool_;
   absl::flat_hash_set<uintptr_t> draining_;  // addresses, in units of slabs

@@ -31,6 +31,31 @@ struct Block {
   }
 };
 
+TEST(RecordHeap, CountsTheSlabsThatPackingWouldFree) {
+  for (const size_t bytes : {size_t{1000}, size_t{4096}, RecordHeap::kMostSlabBytes}) {
+    const size_t in_slab =
+        block_sizes::kSlabRoom / block_sizes::kBytes[block_sizes::ClassOf(bytes)];
+    Rng rng(bytes);
+    RecordHeap heap;
+    std::vector<void*> blocks;
+    for (int step = 0; step < 8000 && !HasFailure(); ++step) {
+      if (blocks.empty() || rng.OneIn((step / 2000) % 2 == 0 ? 4 : 1, 6)) {
+        blocks.push_back(heap.Allocate(bytes));
+      } else {
+        std::swap(blocks[rng.Below(blocks.size())], blocks.back());
+        heap.Free(blocks.back(), bytes);
+        blocks.pop_back();
+      }
+      if (rng.OneIn(1, 100))
+        heap.Drain(static_cast<SlabPool::Number>(rng.Below(heap.pool().end())));
+      const size_t slabs = heap.pool().in_use();
+      const size_t needed = blocks.empty() ? 1 : (blocks.size() + in_slab - 1) / in_slab;
+      EXPECT_EQ(heap.SurplusSlabs(), slabs == 0 ? 0 : slabs - needed) << bytes << ", step " << step;
+    }
+    for (void* const block : blocks) heap.Free(block, bytes);
+  }
+}
+
 TEST(RecordHeap, BlocksAreAlignedAndDoNotTouch) {
   for (uint64_t seed = 0; seed < 10; ++seed) {
     Rng rng(seed);
