@@ -87,7 +87,7 @@ void WalThread::Run() {
       const Result<bool> worked = wal_.TendSpares();
       if (!worked.ok()) return events_.failed(worked.status());
       spares_tended = !worked.value();
-      next_piece = BootMicros() + kBetweenPiecesUs;
+      if (worked.value()) next_piece = BootMicros() + kBetweenPiecesUs;
     }
   }
 }
