@@ -294,11 +294,14 @@ bool Reactor::Admit(const Arrival& arrival, const ClientPlace& place) {
 void Reactor::Accepted(ClientSocket socket, const MovingAcceptor& listener) {
   const Preamble preamble =
       PreambleOf(config_, socket.native_handle(), listener.kind, listener.tls);
-  if (preamble.empty()) return Arrived({socket.release(), listener.kind});
   // Handshakes count as clients, so that they cannot take the descriptors that the log needs.
   const size_t free =
       config_.maxclients - std::min<size_t>(config_.maxclients, connections_.size());
-  if (!desk_->Greet(std::move(socket), listener.kind, preamble, free + kSpareClients)) {
+  const size_t room = free + kSpareClients;
+  // If they hold all free places, a plain client must displace one of them, too.
+  if (preamble.empty() && (free == 0 || greeter_.held() < room))
+    return Arrived({socket.release(), listener.kind});
+  if (!desk_->Greet(std::move(socket), listener.kind, preamble, room)) {
     node_->stats().count().connections_rejected.Add();
   }
 }

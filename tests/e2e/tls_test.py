@@ -17,8 +17,9 @@ import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from unittest import mock
 
-from kvorum_cluster import PATIENCE_S, Client, ReplyError, wait_until
+from kvorum_cluster import PATIENCE_S, Client, ReplyError, free_port, wait_until
 from kvorum_tls import Authority, Pair, TlsCluster
 
 BIN = Path(sys.argv.pop(1))
@@ -90,6 +91,23 @@ class Bytes(OneNode):
         wait_until(lambda: b"rejected_connections:0" not in self.client("INFO"), "a full node")
         time.sleep(2)
         self.assertEqual(self.connect(self.cluster.context)("PING"), "PONG")
+
+    def test_plain_clients_and_stalled_handshakes_share_maxclients(self) -> None:
+        port = free_port()
+        self.cluster.kill(1)
+        arguments = [*self.cluster.arguments(1), "--port", str(port), "--maxclients", "200"]
+        with mock.patch.object(self.cluster, "arguments", return_value=arguments):
+            self.cluster.start(1)
+        self.cluster.wait_for_leader()
+        descriptors = Path(f"/proc/{self.node.process.pid}/fd")
+        before = len(os.listdir(descriptors))
+        for _ in range(200):
+            self.connect(None)
+        wait_until(lambda: len(os.listdir(descriptors)) > before + 190, "accepted connections")
+        time.sleep(2)
+        for _ in range(150):
+            self.assertEqual(self.enterContext(Client(port, timeout=PATIENCE_S))("PING"), "PONG")
+        self.assertLess(len(os.listdir(descriptors)), before + 250)
 
     def test_new_clients_do_not_grow_the_table_of_descriptors(self) -> None:
         status = Path(f"/proc/{self.node.process.pid}/status").read_text()
