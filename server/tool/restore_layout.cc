@@ -5,7 +5,9 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "disk/identity.h"
 #include "resp/format.h"
+#include "server/config/cluster_id.h"
 #include "server/config/cluster_nodes.h"
 #include "server/tool/cluster_job.h"
 #include "server/tool/data_directory.h"
@@ -130,11 +132,21 @@ Status CheckRetired(const SavedCluster& saved, const ShardMembers& shards, const
   return Status::Ok();
 }
 
+// Until the first snapshot or change of members, only the cluster id tells who they are.
+bool BeganAsConfigured(const std::string& dir, Config config) {
+  disk::PosixFiles files("");
+  const auto identity = disk::ReadIdentity(files, dir);
+  config.cluster_id = 0;
+  return identity.ok() && identity.value() && identity.value()->cluster_id == ClusterIdOf(config);
+}
+
 // The voters of other shards are not known, so each machine lists the learners too.
 Result<ShardMembers> PresentMembers(const Config& config) {
   const std::string dir = PresentDataIn(config.dir);
   const raft::Configuration own = config.auto_id ? raft::Configuration() : LastMembersIn(dir);
   const Result<store::GroupState> known = LastShardsIn(dir);
+  if (own.voters.empty() && known.ok() && !config.auto_id && BeganAsConfigured(dir, config))
+    return ConfiguredMembers(config);
   if (own.voters.empty() || !known.ok())
     return Refusal(config.dir +
                    " does not tell the present layout: use --layout config on every machine");
