@@ -245,9 +245,9 @@ Status RestoreByConfig(const ToolArguments& arguments) {
             "would disrupt it: give a new --cluster-id NUMBER on every machine, or in every file"};
   }
   PrintPlan(layout.value(), arguments.words[0], dir);
-  if (directory.HasState())
-    std::cout << "The present data moves to " << directory.aside().string() << ".\n";
-  Status status = directory.HasState() ? arguments.Confirm() : Status::Ok();
+  const bool has_state = directory.HasState();
+  if (has_state) std::cout << "The present data moves to " << directory.aside().string() << ".\n";
+  Status status = has_state ? arguments.Confirm() : Status::Ok();
   const std::filesystem::path draft = dir / "restore.partial";
   std::error_code ignored;
   std::filesystem::remove_all(draft, ignored);
@@ -259,7 +259,10 @@ Status RestoreByConfig(const ToolArguments& arguments) {
   if (status.ok()) status = lock.ok() ? directory.Replace(draft) : lock.status();
   std::filesystem::remove_all(draft, ignored);
   GiveFilesToOwner(dir);
-  if (status.ok()) std::cout << "Start the node once all nodes of the old cluster are stopped.\n";
+  if (!status.ok()) return status;
+  std::cout << (has_state
+                    ? "Start the node once all nodes of the old cluster are stopped.\n"
+                    : "Start the node once no old node runs at the new cluster's addresses.\n");
   return status;
 }
 
