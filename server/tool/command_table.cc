@@ -165,8 +165,8 @@ plan, and asks for confirmation. A learner's id can stand for a host.
      .synopsis = R"(       kvorum-tool upgrade hold [host:port]
        kvorum-tool upgrade finalize [host:port] [--yes] [--timeout SECONDS]
 )",
-     .details = R"(hold keeps the feature level from rising. It needs one node of release 0.5.0 or
-newer in each shard. finalize needs all nodes on the same release.
+     .details = R"(hold keeps the feature level from rising. Each shard needs one node whose release
+supports that. finalize needs all nodes on the same release.
 )"},
     {.command = "reload-secrets",
      .forms = {{{ReloadSecrets, kCluster}}},

@@ -79,6 +79,11 @@ add_test(NAME commands_page COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/s
   --check $<TARGET_FILE:kvorum-server>)
 set_tests_properties(commands_page PROPERTIES TIMEOUT 60 LABELS e2e)
 
+# docs/reference/tool-commands.md must agree with the tool.
+add_test(NAME tool_page COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/scripts/tool-page
+  --check $<TARGET_FILE:kvorum-tool>)
+set_tests_properties(tool_page PROPERTIES TIMEOUT 60 LABELS e2e)
+
 # docs/reference/kvorum-tool.md and docs/reference/raft-commands.md must agree with the programs.
 kvorum_e2e(reference_pages_test WITH ${SERVER} $<TARGET_FILE:kvorum-tool>)
 
@@ -110,7 +115,7 @@ get_property(extended DIRECTORY PROPERTY TESTS)
 list(REMOVE_ITEM extended
   clients_test configuration_test durability_test groups_test membership_test
   queues_test restore_test tls_test users_test
-  commands_page interface_test judge_rights list_skips_test metrics_page reference_pages_test)
+  commands_page interface_test judge_rights list_skips_test metrics_page reference_pages_test tool_page)
 set_property(TEST ${extended} APPEND PROPERTY LABELS extended)
 
 # Preloaded by kvorum_slow.py, which looks for it beside the server.

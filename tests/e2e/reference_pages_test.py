@@ -2,7 +2,7 @@
 """reference_pages_test.py <kvorum-server> <kvorum-tool>
 
 docs/reference/kvorum-tool.md and docs/reference/raft-commands.md are not generated. They must name the commands,
-options and fields that the programs have.
+exit codes and fields that the programs have.
 """
 import json
 import re
@@ -41,39 +41,12 @@ def code_in(text: str) -> list[str]:
     return re.findall(r"`([^`]+)`", text)
 
 
-def options_in(text: str) -> set[str]:
-    return set(re.findall(r"--[a-z][a-z-]*", text))
-
-
 def names_in(reply: list[Any]) -> set[str]:
     """Of a map in RESP2."""
     return {name.decode() for name in reply[::2]}
 
 
 class ToolPage(unittest.TestCase):
-    def documented_options(self) -> dict[str, set[str]]:
-        commands = section(TOOL_PAGE, "Commands")
-        found: dict[str, set[str]] = {}
-        for usage, _ in rows(commands, "command"):
-            found.setdefault(code_in(usage)[0].split()[0], set()).update(options_in(usage))
-        shared = [(option, users) for option, users, _ in rows(commands, "option")]
-        # These sections name their commands above the table.
-        for heading in "Connection options", "Sources and recovery points":
-            text = section(TOOL_PAGE, heading)
-            shared += [(row[0], text.partition("\n|")[0]) for row in rows(text, "option")]
-        for option, users in shared:
-            for command in {code.split()[0] for code in code_in(users)} & set(found):
-                found[command] |= options_in(option)
-        return found
-
-    def test_it_has_the_commands_and_options_of_the_help(self) -> None:
-        documented = self.documented_options()
-        commands = set(re.findall(r"^(?:usage:)? +kvorum-tool (\S+)", tool("--help", "all"), re.M))
-        self.assertEqual(set(documented), commands)
-        for command in commands - {"--version"}:
-            with self.subTest(command):
-                self.assertEqual(documented[command], options_in(tool(command, "--help")))
-
     def test_it_has_the_exit_codes_of_the_help(self) -> None:
         documented = [code for code, _ in rows(section(TOOL_PAGE, "kvorum-tool"), "exit code")]
         self.assertEqual(documented, re.findall(r"\d+", tool("--help", "all").partition("Exit codes:")[2]))
