@@ -1,9 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """Reads the commands of a recipe from a page of docs/, so that tests run what operators type."""
 import re
+import textwrap
 from pathlib import Path
 
 DOCS = Path(__file__).resolve().parents[2] / "docs"
+
+
+def code_block(page: str, language: str) -> str:
+    """The page's only block in this language."""
+    (block,) = re.findall(rf"```{language}\n(.*?)^ *```", Path(DOCS, page).read_text("utf-8"), re.M | re.S)
+    return textwrap.dedent(block)
 
 
 def recipe(page, heading):

@@ -6,12 +6,11 @@ Follows task pages of the manual on the cluster of kvorum-tool init --tls. Needs
 import re
 import shutil
 import sys
-import textwrap
 import unittest
 from pathlib import Path
 
 from kvorum_cluster import ReplyError, wait_until
-from kvorum_manual import DOCS, recipe
+from kvorum_manual import DOCS, code_block, recipe
 from kvorum_site import Site
 from redis_server import Redis
 
@@ -48,10 +47,10 @@ class Tasks(unittest.TestCase):
 
     def test_a_first_connection(self) -> None:
         site = self.bootstrap()
-        (program,) = re.findall(r"```python\n(.*?)```", (DOCS / "develop/connect.md").read_text("utf-8"), re.S)
+        program = code_block("develop/connect.md", "python")
         for machine in site.running:
             local = program.replace("kv1.example", "127.0.0.1").replace("6479", str(site.ports[machine] + 1))
-            (site.folder / "first.py").write_text(textwrap.dedent(local))
+            (site.folder / "first.py").write_text(local)
             self.assertEqual(site.run(f"{sys.executable} first.py"), "hello\n")
 
     def test_a_cache_evicts_also_after_a_restart(self) -> None:
@@ -97,6 +96,24 @@ class Tasks(unittest.TestCase):
         site.kill(1, 2, 3)
         self.restore(site, site.folder / "kvorum", "recover/cluster.md", "Restore into other shards")
         self.assertEqual(site.send("EXISTS", *range(20)), 20)
+
+    def test_a_new_cluster_is_restored_into_its_present_layout(self) -> None:
+        site = self.bootstrap()
+        site.send("SET", "key", "saved")
+        site.run(*recipe("operate/back-up.md", "Take a backup"))
+        site.send("SET", "key", "later")
+        site.kill(1, 2, 3)
+        self.restore(site, site.folder / "kvorum.snap", "recover/cluster.md", "Restore into other shards")
+
+    def test_the_checks_before_a_first_split(self) -> None:
+        site = self.bootstrap()
+        count, forbid = re.findall(r"`(kvorum-tool .*?)`", (DOCS / "develop/several-shards.md").read_text("utf-8"))
+        with site.connect(site.ports[1] + 1) as client:
+            client("RPOPLPUSH", "a", "b")
+            self.assertIn("node 1: cross_slot_commands 1\n", site.run(count))
+            site.run(forbid)
+            self.assertRaisesRegex(ReplyError, "CROSSSLOT", client, "RPOPLPUSH", "a", "b")
+            self.assertIsNone(client("RPOPLPUSH", "{user:7}:cart", "{user:7}:name"))
 
     def restore(self, site: Site, backup: Path, page: str, heading: str) -> None:
         (line,) = recipe(page, heading)
