@@ -14,6 +14,8 @@ namespace {
 
 // Besides clients: peer links, files, listeners and scrapers.
 constexpr rlim_t kOthers = kPeersHeard + 128;
+// A node of three, its spare clients, and twice as many handshakes beyond maxclients.
+constexpr rlim_t kLeastOthers = 64 + 3 * kSpareClients;
 // Links to the nodes of other groups. They are asked for, but no client is refused for their sake.
 constexpr rlim_t kForGroups = 1024;
 
@@ -37,8 +39,9 @@ uint32_t RoomForClients(uint32_t wanted) {
   }
   GrowDescriptorTable(std::min(needed, limit.rlim_cur));
   if (limit.rlim_cur >= needed) return wanted;
-  // If there are very few, half of them are for clients.
-  const rlim_t room = limit.rlim_cur > 2 * kOthers ? limit.rlim_cur - kOthers : limit.rlim_cur / 2;
+  // If there are very few, up to half of them are for clients.
+  const rlim_t others = std::clamp((limit.rlim_cur + 1) / 2, kLeastOthers, kOthers);
+  const rlim_t room = std::max(limit.rlim_cur, others + 1) - others;
   return static_cast<uint32_t>(std::min<rlim_t>(room, wanted));
 }
 

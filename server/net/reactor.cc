@@ -298,9 +298,10 @@ void Reactor::Accepted(ClientSocket socket, const MovingAcceptor& listener) {
   const size_t free =
       config_.maxclients - std::min<size_t>(config_.maxclients, connections_.size());
   const size_t room = free + kSpareClients;
-  // If they hold all free places, a plain client must displace one of them, too.
-  if (preamble.empty() && (free == 0 || greeter_.held() < room))
+  if (preamble.empty()) {
+    greeter_.ShrinkTo(room);
     return Arrived({socket.release(), listener.kind});
+  }
   if (!desk_->Greet(std::move(socket), listener.kind, preamble, room)) {
     node_->stats().count().connections_rejected.Add();
   }

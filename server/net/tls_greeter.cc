@@ -92,6 +92,12 @@ void TlsGreeter::Greet(int socket, PortKind kind, Preamble preamble, bool lacks_
   (void)::eventfd_write(wake_, 1);
 }
 
+void TlsGreeter::ShrinkTo(size_t room) {
+  if (held_ <= room) return;
+  shrink_to_ = room;
+  (void)::eventfd_write(wake_, 1);
+}
+
 std::vector<Arrival> TlsGreeter::TakeGreeted() {
   Silence(bell_);
   const std::lock_guard lock(mutex_);
@@ -148,6 +154,8 @@ void TlsGreeter::Admit() {
       DropOldest();
     }
   }
+  const size_t room = shrink_to_.exchange(SIZE_MAX);
+  while (guests_.size() > room) DropOldest();
 }
 
 // It peeks, so that the bytes after the header stay in the socket.

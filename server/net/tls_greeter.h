@@ -13,6 +13,7 @@
 
 #include <atomic>
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <mutex>
 #include <set>
@@ -39,6 +40,8 @@ class TlsGreeter {
   Status Start();
   // Takes the socket. `lacks_room`: it displaces a stalled client, or is closed.
   void Greet(int socket, PortKind kind, Preamble preamble, bool lacks_room);
+  // Closes the oldest sockets beyond this number soon, because other clients have their places.
+  void ShrinkTo(size_t room);
   // A descriptor that is readable while TakeGreeted has clients.
   [[nodiscard]] int bell() const { return bell_; }
   std::vector<Arrival> TakeGreeted();
@@ -76,6 +79,7 @@ class TlsGreeter {
   int bell_ = -1;  // eventfd, for the taker
   std::atomic<bool> stop_ = false;
   std::atomic<size_t> held_ = 0;
+  std::atomic<size_t> shrink_to_ = SIZE_MAX;
 
   std::mutex mutex_;  // guards these three
   std::vector<Guest> new_;

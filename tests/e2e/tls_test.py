@@ -101,13 +101,28 @@ class Bytes(OneNode):
         self.cluster.wait_for_leader()
         descriptors = Path(f"/proc/{self.node.process.pid}/fd")
         before = len(os.listdir(descriptors))
-        for _ in range(200):
+        for _ in range(220):
             self.connect(None)
         wait_until(lambda: len(os.listdir(descriptors)) > before + 190, "accepted connections")
-        time.sleep(2)
         for _ in range(150):
             self.assertEqual(self.enterContext(Client(port, timeout=PATIENCE_S))("PING"), "PONG")
-        self.assertLess(len(os.listdir(descriptors)), before + 250)
+        # A handshake's own timeout is ten seconds here.
+        wait_until(lambda: len(os.listdir(descriptors)) < before + 250, "displaced handshakes", 5)
+
+    def test_clients_leave_the_log_its_descriptors(self) -> None:
+        self.cluster.kill(1)
+        arguments = ["prlimit", "--nofile=116", *self.cluster.arguments(1), "--wal-segment-size", "1mb"]
+        with mock.patch.object(self.cluster, "arguments", return_value=arguments):
+            self.cluster.start(1)
+        self.cluster.wait_for_leader()
+        writer = self.connect(self.cluster.context)
+        for context in self.cluster.context, None:
+            for _ in range(70):
+                with contextlib.suppress(OSError):
+                    self.connect(context)
+        for _ in range(20):
+            self.assertEqual(writer("SET", "key", "x" * 200_000), "OK")
+        self.assertEqual(writer("SAVE"), "OK")
 
     def test_new_clients_do_not_grow_the_table_of_descriptors(self) -> None:
         status = Path(f"/proc/{self.node.process.pid}/status").read_text()
