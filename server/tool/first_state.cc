@@ -160,7 +160,7 @@ void FirstState::ReportData() const {
   if (machine_->holds_expiry()) std::cout << "No key expires until you send RAFT RESUME-EXPIRY.\n";
   if (machine_->users().exists())
     std::cout << "It has the users and passwords of that time; --reset-users leaves them out.\n";
-  std::cerr << "A password that is only in the nodes' files, like that of init, is not restored.\n";
+  std::cerr << "The password of init is in no backup: each node reads it from its own files.\n";
 }
 
 void FirstState::ReportShard() const {

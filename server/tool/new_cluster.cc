@@ -242,7 +242,7 @@ Status RestoreByConfig(const ToolArguments& arguments) {
   if (directory.HasRunIn(layout.value().target.cluster_id)) {
     return {StatusCode::kInvalid,
             "the new cluster would have the id of this directory's cluster, whose other nodes "
-            "would disrupt it: give a new --cluster-id NUMBER on every machine, or in every file"};
+            "would disrupt it: give a new --cluster-id NUMBER on every machine"};
   }
   PrintPlan(layout.value(), arguments.words[0], dir);
   const bool has_state = directory.HasState();

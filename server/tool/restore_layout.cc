@@ -132,7 +132,7 @@ Status CheckRetired(const SavedCluster& saved, const ShardMembers& shards, const
   return Status::Ok();
 }
 
-// Until the first snapshot or change of members, only the cluster id tells who they are.
+// Until the members change for the first time, only the cluster id tells who they are.
 bool BeganAsConfigured(const std::string& dir, Config config) {
   disk::PosixFiles files("");
   const auto identity = disk::ReadIdentity(files, dir);
@@ -326,7 +326,7 @@ Result<RestoreLayout> DeriveLayout(const ToolArguments& arguments, const Config&
   }
   if (const SlotSet lacking = saved.value()->Lacking({}); !lacking.empty())
     return Refusal("this backup has only one of several shards, and lacks the slots " +
-                   lacking.Text() + ": see docs/backup-and-recovery.md, Replace a lost shard");
+                   lacking.Text() + ": see docs/recover/lost-shard.md");
   const Status status = changes ? ChangeLayout(*saved.value(), config, arguments, layout)
                                 : KeepLayout(*saved.value(), config, arguments, layout);
   if (!status.ok()) return status;
