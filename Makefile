@@ -151,9 +151,9 @@ bench-tls:      ##bench TLS costs, the cluster of `init --tls` behind HAProxy, a
 	@scripts/install-packages build bench
 	@benchmark/run tls $(ARGS)
 
-bench-page:     ##bench measure the generated tables of benchmark/README.md again; needs root
+bench-page:     ##bench measure the generated tables of benchmark/README.md again; needs root and make optimized
 	@scripts/install-packages build bench compat distance
-	@benchmark/run page $(ARGS)
+	@OPTIMIZED=$(or $(OPTIMIZED),yes) benchmark/run page $(ARGS)
 	@scripts/copy-figures
 
 failover:       ##bench failover time, compared with etcd, Sentinel and Cluster: TRIALS=20
