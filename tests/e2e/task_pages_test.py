@@ -94,7 +94,7 @@ class Tasks(unittest.TestCase):
         self.assertEqual(site.send("EXISTS", *range(20)), 20)
         site.send("FLUSHALL")
         site.kill(1, 2, 3)
-        self.restore(site, site.folder / "kvorum", "recover/cluster.md", "Restore into other shards")
+        self.restore(site, site.folder / "kvorum", "recover/cluster.md", "Keep the present shards")
         self.assertEqual(site.send("EXISTS", *range(20)), 20)
 
     def test_a_new_cluster_is_restored_into_its_present_layout(self) -> None:
@@ -103,7 +103,7 @@ class Tasks(unittest.TestCase):
         site.run(*recipe("operate/back-up.md", "Take a backup"))
         site.send("SET", "key", "later")
         site.kill(1, 2, 3)
-        self.restore(site, site.folder / "kvorum.snap", "recover/cluster.md", "Restore into other shards")
+        self.restore(site, site.folder / "kvorum.snap", "recover/cluster.md", "Keep the present shards")
 
     def test_the_checks_before_a_first_split(self) -> None:
         site = self.bootstrap()
