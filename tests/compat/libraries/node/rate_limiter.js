@@ -3,7 +3,8 @@
 import { RateLimiterRedis } from "rate-limiter-flexible";
 import { connect, errors, fail, pause, repeat, report, succeed } from "./common.js";
 
-const clients = [connect(), connect()];
+// HAProxy can give two connections in a row to one node after it has lost another.
+const clients = Array.from({ length: 4 }, () => connect());
 const limiters = (options) =>
   clients.map((storeClient) => new RateLimiterRedis({ storeClient, ...options }));
 const byUser = limiters({ keyPrefix: "user", points: 10, duration: 60 });
@@ -25,16 +26,16 @@ const useUser = async () => {
   const before = errors.length;
   const user = `number ${++users}`;
   let count = 0;
-  for (let i = 0; i < 10; i++) {
-    const both = await Promise.all(byUser.map((limiter) => passes(limiter, user)));
-    count += both.filter(Boolean).length;
+  for (let i = 0; i < 20 / clients.length; i++) {
+    const answers = await Promise.all(byUser.map((limiter) => passes(limiter, user)));
+    count += answers.filter(Boolean).length;
     await pause(10);
   }
   if (count > 10 || (count < 10 && errors.length === before))
     fail(`${count} things of 10 passed for a user`);
 };
 const useShared = async () => {
-  if (await passes(shared[passed % 2], "all")) passed++;
+  if (await passes(shared[passed % shared.length], "all")) passed++;
   await pause(2);
 };
 
