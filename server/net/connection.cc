@@ -3,6 +3,8 @@
 
 #include <unistd.h>
 
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sys/socket.h>
 #include <algorithm>
 #include <array>
@@ -23,6 +25,14 @@ ssize_t SendPieces(int socket, const std::array<std::string_view, 3>& pieces) {
   });
   const msghdr message{.msg_iov = parts.data(), .msg_iovlen = parts.size()};
   return ::sendmsg(socket, &message, MSG_DONTWAIT | MSG_NOSIGNAL);
+}
+
+// Subscribers and replicas are not: they expect more output without a request.
+bool IsBetweenRequests(const Session& session) {
+  return !session.Owed() && !session.HasWork() && !session.Waits() && !session.parser.InRequest() &&
+         session.transaction == nullptr && session.watched.empty() &&
+         session.across.watched.empty() && session.SubscriptionCount() == 0 &&
+         session.replica.follows_by == nullptr;
 }
 
 }  // namespace
@@ -91,6 +101,7 @@ void Connection::Received() {
     TellPoll();
     return;
   }
+  if (ending_) return DiscardInput();
   const size_t got = received_ > 0 ? static_cast<size_t>(received_) : 0;
   session_->bytes_in += got;
   session_->input_waits |= got > 0;
@@ -112,6 +123,13 @@ void Connection::Received() {
   TellPoll();
 }
 
+// The socket stays open, because a reset could make a load balancer drop the last replies.
+void Connection::DiscardInput() {
+  session_->input.resize(session_->parsed);
+  if (tls_ != nullptr && tls_->ended()) node_.InputEnded(session_);
+  TellPoll();
+}
+
 void Connection::HungUp() {
   if (closed_) return;
   node_.HungUp(session_);
@@ -129,6 +147,18 @@ void Connection::Transmit() {
   const std::string& output = session_->output;
   if (session_->killed() || broken_ || writing_ || written_ == output.size()) return;
   sent_ = SendSome(socket_, tls_.get(), std::string_view(output).substr(written_));
+}
+
+void Connection::EndWithReplies() {
+  if (ending_ || session_->output.empty() || !IsBetweenRequests(*session_)) return;
+  ending_ = true;
+  const int on = 1;
+  (void)::setsockopt(socket_, IPPROTO_TCP, TCP_CORK, &on, sizeof(on));
+}
+
+void Connection::EndStream() {
+  if (tls_ != nullptr) tls_->SayGoodbye();
+  (void)::shutdown(socket_, SHUT_WR);
 }
 
 // After an error, Transmit meets it again.
@@ -181,6 +211,7 @@ void Connection::Transmitted() {
     if (tls_ != nullptr && sent > 0) drained_ = false;
     TransmittedPart();
   } else {
+    if (ending_ && !output.empty()) EndStream();
     output.clear();
     written_ = 0;
     slow_since_ = 0;
@@ -235,7 +266,7 @@ void Connection::Close() {
   if (closed_) return;
   const std::shared_ptr<Connection> self = shared_from_this();
   closed_ = true;
-  if (tls_ != nullptr && !broken_) tls_->SayGoodbye();
+  if (tls_ != nullptr && !broken_ && !ending_) tls_->SayGoodbye();
   ::close(socket_);  // the socket also leaves the set
   loop_.Forget(*this);
   session_->owner = nullptr;

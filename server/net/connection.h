@@ -37,6 +37,9 @@ class Connection final : public std::enable_shared_from_this<Connection>, privat
   void Received();
   // Writes the session's output, as far as the socket accepts it.
   void Transmit();
+  // If the output answers all requests, the stream ends in the same packet, and later requests are
+  // not executed. A connection pool then sees the end before it sends again. Call before Transmit.
+  void EndWithReplies();
   // As Host::SendAhead. Transmit and Transmitted must still follow.
   size_t SendAhead(std::string_view value);
   // Afterwards: waits for the socket if it did not accept all, closes if the session wants to end,
@@ -65,6 +68,8 @@ class Connection final : public std::enable_shared_from_this<Connection>, privat
   void TellPoll();  // if the wishes have changed
   void CountSent(size_t bytes);
   void TransmittedPart();
+  void DiscardInput();
+  void EndStream();
 
   const int socket_;
   std::unique_ptr<TlsChannel> tls_;  // null: a plain client
@@ -82,6 +87,7 @@ class Connection final : public std::enable_shared_from_this<Connection>, privat
   uint64_t partial_bytes_ = 0;   // received until partial_since_
   bool drained_ = true;          // the last call has read everything
   bool writing_ = false;         // the socket is full
+  bool ending_ = false;          // by EndWithReplies
   bool broken_ = false;
   bool closed_ = false;
 };

@@ -34,6 +34,8 @@ namespace {
 constexpr Micros kInputsUs = 5'000;
 constexpr Micros kCronUs = 250'000;
 constexpr Micros kDrainPatienceUs = 5'000'000;
+// A stopping node waits this long for the next request of a client that was active as recently.
+constexpr Micros kLastRequestUs = 100'000;
 constexpr Micros kRepeatedLogUs = 60'000'000;
 
 constexpr uint32_t kMostIdleSeconds = 32'767;  // the kernel takes no more
@@ -157,6 +159,7 @@ void Reactor::WriteReplies() {
     if (WaitsForExec(session, node_->now().boot_us)) return node_->sessions().MarkOutput(session);
     owed_.push_back(static_cast<Connection*>(session.owner)->shared_from_this());
   });
+  if (drain_until_ != 0) DismissAnsweredClients();
   io_threads_.ForEach(owed_.size(),
                       [this](size_t item, size_t /*thread*/) { owed_[item]->Transmit(); });
   for (const std::shared_ptr<Connection>& connection : owed_) connection->Transmitted();
@@ -378,15 +381,29 @@ void Reactor::RestartAsNewNode() {
   restarts_ = true;
 }
 
+// Otherwise the node would exit just as a busy client sends its next request, and many busy clients
+// would keep it from ever having answered everything.
+void Reactor::DismissAnsweredClients() {
+  if (handed_over_at_ == 0) {
+    if (!node_->HasHandedOver()) return;
+    handed_over_at_ = BootMicros();
+    next_cron_ = handed_over_at_ + kLastRequestUs;  // wakes the loop
+  }
+  for (const std::shared_ptr<Connection>& connection : owed_) connection->EndWithReplies();
+}
+
 bool Reactor::DrainFinished() const {
   if (drain_until_ == 0) return false;
-  if (BootMicros() >= drain_until_) return true;
+  const Micros now = BootMicros();
+  if (now >= drain_until_) return true;
   if (!node_->Drained()) return false;
-  // Replies that are being sent belong to acknowledged writes.
-  return std::all_of(connections_.begin(), connections_.end(),
-                     [](const std::shared_ptr<Connection>& connection) {
-                       return connection->session()->output.empty();
-                     });
+  const bool awaits_requests = now < handed_over_at_ + kLastRequestUs;
+  return std::ranges::none_of(connections_, [&](const std::shared_ptr<Connection>& connection) {
+    const Session& session = *connection->session();
+    // Replies that are being sent belong to acknowledged writes.
+    return !session.output.empty() ||
+           (awaits_requests && now < session.last_active + kLastRequestUs);
+  });
 }
 
 Status Reactor::UseTls(const NodeTls& settings, PeerTls mode) {

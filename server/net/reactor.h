@@ -105,6 +105,7 @@ class Reactor final : public Host {
   void Arrived(Arrival arrival);
   bool Admit(const Arrival& arrival, const ClientPlace& place);
   void WatchSignals();
+  void DismissAnsweredClients();
   [[nodiscard]] bool DrainFinished() const;
 
   Config& config_;
@@ -132,7 +133,8 @@ class Reactor final : public Host {
   std::function<void(std::string_view)> record_ = [](std::string_view) {};
   bool halted_ = false;
   bool restarts_ = false;
-  Micros drain_until_ = 0;  // 0: not draining
+  Micros drain_until_ = 0;     // 0: not draining
+  Micros handed_over_at_ = 0;  // 0: not yet
   Micros next_cron_ = 0;
   std::map<Nuisance, Micros> logged_at_;
   ReactorWatch watch_;  // last: its thread uses the links

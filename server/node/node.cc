@@ -410,10 +410,14 @@ void Node::LeadershipChanged() {
   host().Log(Host::Level::kNotice, line);
 }
 
-bool Node::Drained() const {
+bool Node::HasHandedOver() const {
   return parts_->farewell.IsOver() && !parts_->auto_members.HoldsShutdown() &&
-         parts_->relay_host.Drained() && parts_->save_points.SavedForStop() &&
-         parts_->batches.empty() && parts_->reads.empty() && parts_->key_transfers.empty() &&
+         parts_->relay_host.Drained() && parts_->save_points.SavedForStop();
+}
+
+bool Node::Drained() const {
+  return HasHandedOver() && parts_->batches.empty() && parts_->reads.empty() &&
+         parts_->key_transfers.empty() &&
          parts_->carrier.pending() + parts_->relay.pending() == 0 &&
          !parts_->sessions.has_dirty() && parts_->sessions.scheduler().empty();
 }

@@ -124,6 +124,8 @@ class Node final : public Surroundings, private replica::Clients, private replic
   // SIGTERM: hands leadership on if a follower can take it. Drained() when all open requests are
   // answered, and recent clients were told where to go, or a short time has passed.
   void BeginDrain();  // idempotent
+  // Only its own clients keep the draining node from stopping.
+  [[nodiscard]] bool HasHandedOver() const;
   [[nodiscard]] bool Drained() const;
   [[nodiscard]] bool draining() const;
   void Happened(replica::Event event) override { Surroundings::Happened(std::move(event)); }
