@@ -121,15 +121,14 @@ void TlsGreeter::Loop() {
     while (!guests_.empty()) {
       const auto& [number, guest] = *guests_.begin();
       if (BootMicros() - guest.since < PatienceBeside(guest.ahead + last_number_ - number)) break;
-      DropOldest();
+      Drop(number, guest.awaited.proxy_header ? "its PROXY header did not come in time"
+                                              : "the handshake was not finished in time");
     }
   }
 }
 
-void TlsGreeter::DropOldest() {
-  const auto& [number, guest] = *guests_.begin();
-  Drop(number, guest.awaited.proxy_header ? "its PROXY header did not come in time"
-                                          : "the handshake was not finished in time");
+void TlsGreeter::DisplaceOldest() {
+  Drop(guests_.begin()->first, "maxclients was reached, and a newer client took its place");
 }
 
 void TlsGreeter::Admit() {
@@ -151,11 +150,11 @@ void TlsGreeter::Admit() {
     } else if (!Watch(set_, socket, EPOLLIN | EPOLLOUT | EPOLLET, number)) {
       Drop(number, "no memory");
     } else if (guest.lacks_room) {
-      DropOldest();
+      DisplaceOldest();
     }
   }
   const size_t room = shrink_to_.exchange(SIZE_MAX);
-  while (guests_.size() > room) DropOldest();
+  while (guests_.size() > room) DisplaceOldest();
 }
 
 // It peeks, so that the bytes after the header stay in the socket.

@@ -66,7 +66,7 @@ class TlsGreeter {
 
   void Loop();
   void Admit();
-  void DropOldest();
+  void DisplaceOldest();
   void Step(uint64_t number);
   // False: the guest waits, or was dropped.
   bool ReadProxyHeader(uint64_t number);
