@@ -14,8 +14,8 @@ namespace {
 
 // Besides clients: peer links, files, listeners and scrapers.
 constexpr rlim_t kOthers = kPeersHeard + 128;
-// A node of three, its spare clients, and twice as many handshakes beyond maxclients.
-constexpr rlim_t kLeastOthers = 64 + 3 * kSpareClients;
+// A node of three, its spare clients, and the handshakes beyond maxclients.
+constexpr rlim_t kLeastOthers = 64 + 2 * kSpareClients + kUndecidedHandshakes;
 // Links to the nodes of other groups. They are asked for, but no client is refused for their sake.
 constexpr rlim_t kForGroups = 1024;
 

@@ -147,6 +147,8 @@ inline constexpr Micros kAcceptPauseUs = 100'000;
 inline constexpr size_t kSpareClients = 16;
 inline constexpr Micros kSpareSilentUs = 2'000'000;
 inline constexpr Micros kSpareIdleUs = 30'000'000;
+// Handshakes beyond all room, until the greeter has closed them or stalled ones in their place.
+inline constexpr size_t kUndecidedHandshakes = 16;
 // After so many wrong passwords, each further one delays its connection's logins by another step.
 inline constexpr uint32_t kFreeWrongPasswords = 10;
 inline constexpr Micros kLoginDelayStepUs = 20'000;

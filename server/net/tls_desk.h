@@ -8,6 +8,7 @@
 #include <functional>
 #include <utility>
 
+#include "server/config/limits.h"
 #include "server/net/listen.h"
 #include "server/net/tls_greeter.h"
 
@@ -28,9 +29,8 @@ class TlsDesk {
 
   // False: the greeter holds `room` sockets already, so this one or a stalled one is closed.
   bool Greet(ClientSocket socket, PortKind kind, Preamble preamble, size_t room) {
-    constexpr size_t kMostUndecided = 16;
     const size_t held = greeter_.held();
-    if (held < room + kMostUndecided)
+    if (held < room + kUndecidedHandshakes)
       greeter_.Greet(socket.release(), kind, preamble, held >= room);
     return held < room;
   }
