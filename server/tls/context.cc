@@ -30,10 +30,6 @@ Status Wrong(const std::string& what, const std::string& why) {
   return {StatusCode::kInvalid, what + ": " + why};
 }
 
-Owned<BIO, BIO_free> ReaderOf(const std::string& bytes) {
-  return Owned<BIO, BIO_free>(BIO_new_mem_buf(bytes.data(), static_cast<int>(bytes.size())));
-}
-
 // Without this function, OpenSSL would ask at the terminal.
 int GivePassword(char* to, int room, int /*writing*/, void* password) {
   if (password == nullptr) return -1;

@@ -33,10 +33,8 @@ std::string ContentOf(const OwnedBio& bio) {
   return {data, size};
 }
 
-OwnedBio PemReader(const std::string& pem) { return OwnedBio(BIO_new_mem_buf(pem.c_str(), -1)); }
-
 std::vector<OwnedX509> ReadBundle(const std::string& pem) {
-  const OwnedBio reader = PemReader(pem);
+  const OwnedBio reader = ReaderOf(pem);
   std::vector<OwnedX509> all;
   while (X509* const one = PEM_read_bio_X509(reader.get(), nullptr, nullptr, nullptr))
     all.emplace_back(one);
@@ -55,7 +53,7 @@ struct Signer {
 };
 
 Result<Signer> SignerOf(const PemPair& ca) {
-  OwnedKey key(PEM_read_bio_PrivateKey(PemReader(ca.key).get(), nullptr, nullptr, nullptr));
+  OwnedKey key(PEM_read_bio_PrivateKey(ReaderOf(ca.key).get(), nullptr, nullptr, nullptr));
   for (OwnedX509& one : ReadBundle(ca.certificate)) {
     const bool fits = key != nullptr && X509_check_private_key(one.get(), key.get()) == 1;
     ERR_clear_error();
