@@ -306,7 +306,8 @@ void Loader::Options(std::span<const std::string> arguments) {
       words.size() == 1 ? Include(std::string(words[0]), where, {}, 0)
                         : Wrong(where, "'include' takes one file");
     } else if (directive == nullptr) {
-      Wrong(where, "unknown option; try --help all");
+      Wrong(where, name == "check-config" ? "it must be the first argument"
+                                          : "unknown option; try --help all");
     } else if (whole) {
       ApplyText(*directive, words[0], where);
     } else {

@@ -234,6 +234,11 @@ TEST_F(RedisConfig, TheUserThatRedisWrites) {
   EXPECT_EQ(users("user bob on nopass ~* +@all\n" + open), 2U);
 }
 
+TEST_F(RedisConfig, CheckConfigComesFirst) {
+  EXPECT_EQ(Load({Write("a.conf", ""), "--check-config"}, {}),
+            "--check-config: it must be the first argument");
+}
+
 TEST_F(RedisConfig, AReportForPeople) {
   const std::string file =
       Write("a.conf", "port 7000\nhz 10\nappendonly no\nrequirepass x\nhz 20\n");
