@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""scripts/ci, qualify, lint-new and build-released, in a temporary repository with stubs for what they call."""
+"""The scripts of CI and of a release, in a temporary repository with stubs for what they call."""
 import lzma
 import os
 import re
@@ -93,6 +93,25 @@ class Qualify(Repository):
     def test_a_result_belongs_to_a_commit(self):
         self.assertEqual(self.qualify("tsan", cases="tsan) touch edited;;")[2]["tsan"], "sources changed")
         self.assertEqual(self.qualify(), (1, [], {}))
+
+
+class Optimized(Repository):
+    def commit(self, path):
+        (self.root / path).parent.mkdir(exist_ok=True)
+        (self.root / path).touch()
+        self.run_("git", "add", ".")
+        self.run_("git", "-c", "user.name=Test", "-c", "user.email=test@example.org", "commit", "-qm", path)
+
+    def test_only_a_change_of_the_programs_builds_them_again(self):
+        (self.root / ".gitignore").write_text("/build\n/calls\n")
+        shutil.copy(ROOT / "Dockerfile", self.root)
+        self.stub("cmake", status=1)
+        self.commit("raft/core.cc")
+        self.assertIn("building", self.run_("scripts/build-optimized").stdout)
+        (self.root / "build/optimized/built-commit").write_text(self.run_("git", "rev-parse", "HEAD").stdout)
+        for path, builds in ("tests/a_test.cc", False), ("raft/README.md", False), ("raft/log.cc", True):
+            self.commit(path)
+            self.assertEqual("building" in self.run_("scripts/build-optimized").stdout, builds, path)
 
 
 class Lint(Repository):
