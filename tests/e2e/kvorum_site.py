@@ -12,7 +12,7 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
-from kvorum_cluster import Client, ClusterClient, die_with_parent, free_port, wait_until
+from kvorum_cluster import PATIENCE_S, Client, ClusterClient, die_with_parent, free_port, wait_until
 from kvorum_groups import fields_of
 
 EXTRA = "wal-segment-size 1mb\nelection-timeout 500\ndivision-timeout 30000\n"
@@ -62,6 +62,13 @@ class Site(ExitStack):
             with config.with_name("log").open("ab") as log:
                 self.running[machine] = subprocess.Popen([server or self.server, config], stdout=log, stderr=log,
                                                          preexec_fn=die_with_parent)
+
+    def stop(self, *machines: int) -> None:
+        for machine in machines:
+            self.running[machine].terminate()
+            code = self.running[machine].wait(PATIENCE_S)
+            assert code == 0, f"machine {machine}: exit code {code}"
+            del self.running[machine]
 
     def kill(self, *machines: int) -> None:
         for machine in machines:

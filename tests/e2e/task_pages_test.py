@@ -9,7 +9,7 @@ import sys
 import unittest
 from pathlib import Path
 
-from kvorum_cluster import ReplyError, wait_until
+from kvorum_cluster import Client, ReplyError, wait_until
 from kvorum_manual import DOCS, code_block, recipe
 from kvorum_site import Site
 from redis_server import Redis
@@ -123,6 +123,26 @@ class Tasks(unittest.TestCase):
         site.shards("id")
         self.assertEqual(site.send("GET", "key"), b"saved")
 
+    def install_without_a_start(self, site: Site, machine: int) -> None:
+        """Step 3 of a restore on new machines, after the package has started its single node."""
+        copied, etc, data = site.configs[machine].parent, site.folder / f"etc{machine}", site.folder / f"data{machine}"
+        text = re.sub(r"^dir .*", f"dir {data}", site.configs[machine].read_text(), flags=re.M)
+        site.configs[machine].write_text(text.replace(str(copied), str(etc)))
+        etc.mkdir()
+        site.configs[machine] = etc / "kvorum.conf"
+        site.configs[machine].write_text(f"port {site.ports[machine]}\ndir {data}\n")
+        site.start(machine)
+        with wait_until(lambda: Client(site.ports[machine]), "the package's node") as client:
+            wait_until(lambda: client("DBSIZE") == 0, "its first election")
+        stop, *lines = code_block("recover/new-machines.md", "sh").splitlines()
+        self.assertEqual(stop, "sudo systemctl stop kvorum")
+        site.stop(machine)
+        for line in lines:
+            local = line.replace("/var/lib/kvorum", str(data)).replace("/etc/kvorum", str(etc))
+            site.run(f"cd {copied} && " + local.removeprefix("sudo ").replace("-g kvorum", "-g $(id -g)"))
+        self.assertEqual({file.stat().st_mode & 0o777 for file in etc.iterdir() if file.name != "log"}, {0o640})
+        shutil.rmtree(copied)
+
     def test_a_drill_with_the_old_password(self) -> None:
         old, new = self.bootstrap(), self.enterContext(Site(SERVER))
         old.send("SET", "key", "saved")
@@ -132,6 +152,8 @@ class Tasks(unittest.TestCase):
         new.run(INIT)
         for password in new.files.rglob("password"):
             shutil.copy(old.files / "password", password)
+        for machine in new.configs:
+            self.install_without_a_start(new, machine)
         self.restore(new, backup, "recover/new-machines.md", "Restore on new machines")
         new.run(CHECK)
         self.assertEqual(old.send("GET", "key"), b"later")

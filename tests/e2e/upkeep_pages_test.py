@@ -38,11 +38,6 @@ class Upkeep(unittest.TestCase):
         self.site.start(*machines)
         self.site.shards("id")
 
-    def stop(self, machine: int) -> None:
-        self.site.running[machine].terminate()
-        self.assertEqual(self.site.running[machine].wait(PATIENCE_S), 0)
-        del self.site.running[machine]
-
     def assert_members_at(self, *machines: int) -> None:
         wanted = [f"127.0.0.1:{self.site.ports[machine]}" for machine in machines]
         wait_until(lambda: [node["address"] for node in self.site.shards("nodes")[0]] == wanted, "the addresses")
@@ -66,7 +61,7 @@ class Upkeep(unittest.TestCase):
     def test_a_rolling_restart(self) -> None:
         (nodes,) = self.site.shards("nodes")
         for count, node in enumerate(sorted(nodes, key=lambda node: node["role"] == "leader"), 1):
-            self.stop(int(node["id"]))
+            self.site.stop(int(node["id"]))
             self.site.run(STATUS, code=1)
             self.assertEqual(self.site.send("INCR", "restarts"), count)
             self.start(int(node["id"]))
@@ -75,7 +70,7 @@ class Upkeep(unittest.TestCase):
         site, config = self.site, self.site.configs[2]
         issue = code_block("operate/addresses.md", "sh").replace("prod/kv2.example", str(config.parent))
         site.run(issue.replace("DNS:", "IP:").replace("kv9.example", "127.0.0.1"))
-        self.stop(2)
+        site.stop(2)
         shutil.copy(site.folder / "node.crt", config.parent)
         move_ports(config, site.ports[2], site.ports[7])
         site.configs[7] = config
@@ -85,7 +80,7 @@ class Upkeep(unittest.TestCase):
     def test_all_nodes_move_at_once(self) -> None:
         site = self.site
         for machine in 1, 2, 3:
-            self.stop(machine)
+            site.stop(machine)
             site.configs[machine + 3] = site.configs.pop(machine)
             for file in *site.configs.values(), site.files / "env":
                 move_ports(file, site.ports[machine], site.ports[machine + 3])
@@ -97,7 +92,7 @@ class Upkeep(unittest.TestCase):
         site.send("ACL", "SETUSER", "default", "resetpass", ">lost")
         original = config.read_text()
         config.write_text(original + code_block("recover/password.md", "text"))
-        self.stop(3)
+        site.stop(3)
         site.login = "rescue", "new-password"
         self.start(3)
         site.send("ACL", "SETUSER", "default", "resetpass", ">found")
@@ -105,7 +100,7 @@ class Upkeep(unittest.TestCase):
         site.login = "default", "found"
         site.shards("id")
         self.assertEqual(site.send("ACL", "DELUSER", "rescue"), 1)
-        self.stop(3)
+        site.stop(3)
         self.start(3)
         with site.connect(site.ports[3] + 1) as client:
             self.assertEqual(client("GET", "key"), b"kept")
