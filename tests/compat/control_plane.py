@@ -89,3 +89,11 @@ class ControlPlane(contextlib.ExitStack):
         if done.returncode != 0:
             raise RuntimeError(f"{program} {words}: {done.stderr}")
         return done.stdout
+
+    def shell(self, namespace, line, folder):
+        """Runs a shell command whose helm and kubectl use this namespace, and returns its output."""
+        config = json.loads(self.kubeconfig.read_text())
+        config["contexts"][0]["context"]["namespace"] = namespace
+        self.kubeconfig.write_text(json.dumps(config))
+        return subprocess.check_output(["bash", "-o", "pipefail", "-c", line], cwd=folder, text=True, timeout=600,
+                                       env={"PATH": os.environ["PATH"], "HOME": folder, "KUBECONFIG": self.kubeconfig})

@@ -25,6 +25,7 @@ sys.path.insert(0, str(ROOT / "tests/e2e"))
 import firewall  # noqa: E402
 from control_plane import ControlPlane, find_programs  # noqa: E402
 from kvorum_cluster import VERSION, Client, ReplyError, wait_until  # noqa: E402
+from kvorum_manual import code_block, recipe  # noqa: E402
 from kvorum_tls import Authority  # noqa: E402
 from pod_runner import GATEWAY, PodRunner  # noqa: E402
 from released_programs import released_program  # noqa: E402
@@ -209,6 +210,32 @@ class Lifecycle(unittest.TestCase):
                 self.assertEqual(self.writer.acknowledged - set(client("SMEMBERS", "written")), set())
         print(f"{len(self.writer.acknowledged)} writes, {self.writer.errors} errors, longest pause "
               f"{self.writer.longest_pause:.1f} s", file=sys.stderr)
+
+    def test_the_pages_of_the_manual(self):
+        self.runner.images[f"registry.example/kvorum:{VERSION}"] = self.runner.images[f"kvorum:{VERSION}"]
+        folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (folder / "deploy").symlink_to(ROOT / "deploy")
+        (folder / "kvorum.conf").write_text("timeout 70\n")
+        (folder / "restore.yaml").write_text(code_block("recover/kubernetes.md", "yaml"))
+
+        def follow(part, heading):
+            return [self.plane.shell(self.namespace, line, folder) for line in recipe(f"{part}/kubernetes.md", heading)]
+
+        _, self.password = follow("operate", "Install")
+        self.assertTrue(self.password)
+        self.settle(3)
+        follow("operate", "Upgrade")
+        self.settle(3)
+        self.assertEqual(self.ask("CONFIG", "GET", "timeout")[1], b"70")
+        follow("recover", "A lost volume")
+        self.wait_for(lambda: 2 not in self.members(), "the removal of node 2")
+        self.settle(3)
+        follow("operate", "Scale")
+        self.settle(5)
+        self.check_writes()
+        follow("recover", "A lost majority")
+        self.settle(3)
+        self.check_writes()
 
     def test_update_lost_volumes_and_scaling(self):
         self.helm("networkPolicy.enabled=true", "dashboard.enabled=true")

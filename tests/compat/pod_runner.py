@@ -66,7 +66,7 @@ class Pod:
 
     def environment(self):
         variables = {"PATH": "/image:/usr/bin"}
-        for variable in self.container["env"]:
+        for variable in self.container.get("env", []):
             source = variable.get("valueFrom", {})
             if secret := source.get("secretKeyRef"):
                 value = self.data_of("secrets", secret["name"])[secret["key"]]
