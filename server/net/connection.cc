@@ -3,8 +3,10 @@
 
 #include <unistd.h>
 
+#include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <algorithm>
 #include <array>
@@ -154,6 +156,13 @@ void Connection::EndWithReplies() {
   ending_ = true;
   const int on = 1;
   (void)::setsockopt(socket_, IPPROTO_TCP, TCP_CORK, &on, sizeof(on));
+}
+
+// The kernel's queue counts, because a request that arrives after the process's exit discards it.
+bool Connection::HasUnsentReplies() const {
+  int queued = 0;
+  return !session_->output.empty() ||
+         (ending_ && !broken_ && ::ioctl(socket_, SIOCOUTQNSD, &queued) == 0 && queued > 0);
 }
 
 void Connection::EndStream() {

@@ -54,6 +54,7 @@ class Connection final : public std::enable_shared_from_this<Connection>, privat
   void Close();
   [[nodiscard]] Session* session() { return session_; }
   [[nodiscard]] bool closed() const { return closed_; }
+  [[nodiscard]] bool HasUnsentReplies() const;
   // Since when unread replies have exceeded the soft limit, with no progress in either direction.
   // 0: they do not.
   [[nodiscard]] Micros slow_since() const { return slow_since_; }

@@ -363,6 +363,7 @@ void Reactor::WatchSignals() {
     }
     Log(Level::kNotice,
         number == SIGTERM ? "received SIGTERM, draining" : "received SIGINT, draining");
+    was_signalled_ = true;
     RequestShutdown();
   });
 }
@@ -397,12 +398,12 @@ bool Reactor::DrainFinished() const {
   const Micros now = BootMicros();
   if (now >= drain_until_) return true;
   if (!node_->Drained()) return false;
-  const bool awaits_requests = now < handed_over_at_ + kLastRequestUs;
+  // The sender of SHUTDOWN may start the next process as soon as its own connection has closed.
+  const bool awaits_requests = was_signalled_ && now < handed_over_at_ + kLastRequestUs;
   return std::ranges::none_of(connections_, [&](const std::shared_ptr<Connection>& connection) {
-    const Session& session = *connection->session();
     // Replies that are being sent belong to acknowledged writes.
-    return !session.output.empty() ||
-           (awaits_requests && now < session.last_active + kLastRequestUs);
+    return connection->HasUnsentReplies() ||
+           (awaits_requests && now < connection->session()->last_active + kLastRequestUs);
   });
 }
 

@@ -133,6 +133,7 @@ class Reactor final : public Host {
   std::function<void(std::string_view)> record_ = [](std::string_view) {};
   bool halted_ = false;
   bool restarts_ = false;
+  bool was_signalled_ = false;
   Micros drain_until_ = 0;     // 0: not draining
   Micros handed_over_at_ = 0;  // 0: not yet
   Micros next_cron_ = 0;

@@ -5,8 +5,11 @@ What busy clients see when their node gets SIGTERM.
 """
 import contextlib
 import select
+import signal
+import socket
 import sys
 import threading
+import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
@@ -97,6 +100,27 @@ class Stopping(unittest.TestCase):
 
     def test_a_request_that_crosses_the_end_is_not_executed(self):
         self.check(count_without_waiting)
+
+    def test_a_slow_reader_that_keeps_sending_gets_its_replies(self):
+        with Cluster(SERVER, nodes=1) as cluster:
+            with cluster.client(cluster.wait_for_leader()) as client:
+                client.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 16)
+                client("SET", "page", "x" * 100_000)
+                requests = client.encode(["INCR", "n"]) + client.encode(["GET", "page"])
+                count = 0
+                with contextlib.suppress(OSError):
+                    while True:
+                        with contextlib.suppress(OSError):
+                            client.socket.sendall(requests * 2)
+                        count = client.read()
+                        client.read()
+                        if count == 10:
+                            cluster.signal(1, signal.SIGTERM)
+                        time.sleep(0.02)
+            self.assertEqual(cluster.nodes[1].process.wait(PATIENCE_S), 0)
+            cluster.start(1)
+            with cluster.client(cluster.wait_for_leader()) as client:
+                self.assertEqual(int(client("GET", "n")), count)
 
 
 if __name__ == "__main__":
