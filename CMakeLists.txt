@@ -25,7 +25,7 @@ include(cmake/dependencies.cmake)
 include(cmake/precompiled.cmake)
 include(cmake/commit.cmake)
 
-# One target per folder. A folder may include what it links: see docs/architecture.md.
+# One target per folder. A folder may include what it links: see docs/internals/architecture.md.
 add_subdirectory(base)
 add_subdirectory(resp)
 add_subdirectory(raft)

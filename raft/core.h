@@ -27,7 +27,7 @@
 //
 // The core calls nothing, holds no clock and no randomness of its own, and is used by one thread.
 //
-// Reads (design: docs/architecture.md). LeaseRead answers at once while the leader's lease holds.
+// Reads (docs/internals/architecture.md). LeaseRead answers at once while the leader's lease holds.
 // The lease is short and independent of the election timeout. It begins when the leader *sends* a
 // round, and counts when a majority has answered that round. A member that answers a round makes a
 // promise: it votes for nobody, itself included, until the lease has passed. It measures that time

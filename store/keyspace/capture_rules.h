@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Capture rules, which turn keyspace events into entries of streams (docs/capture.md). The rules
+// Capture rules, which append keyspace events to streams (docs/reference/capture.md). The rules
 // are replicated state. An event is only noted here, because its key may be in the middle of an
 // edit. store/capture.cc appends it when the command has ended.
 #pragma once

@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterator
 from pathlib import Path
 
-INTERNALS = ("docs/internals/", "docs/decisions/", "docs/formats/", "docs/architecture.md", "docs/data-path.md")
+INTERNALS = ("docs/internals/", "docs/decisions/", "docs/formats/")
 MAX_CELL_SENTENCES = 3
 RELEASE = re.compile(r"(?<![\d.])0\.\d+\.\d+(?!\.?\d)")
 # Level 1 is where every new cluster begins.

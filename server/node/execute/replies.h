@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The rules of a session's request queue (docs/data-path.md, decision 0023).
+// The rules of a session's request queue (docs/internals/data-path.md, decision 0023).
 //
 // Only writes are sent ahead. A read waits in the queue and runs on the client's own node: at the
 // head when its read index is applied, or just before this node applies the session's next write,
