@@ -32,12 +32,17 @@ class RetryingClient:
     """Call it with a command. `addresses` are the nodes' proxy ports. Use one instance per thread.
 
     `options` go to redis.Redis, for example ssl=True. The default login comes from the environment
-    variables REDIS_USER and REDISCLI_AUTH.
+    variables REDIS_USER and REDISCLI_AUTH, and the default certificates from those that prod/env sets.
     """
 
     def __init__(self, addresses: Sequence[str], give_up_after_s: float = 60, **options: Any) -> None:
         options.setdefault("username", os.environ.get("REDIS_USER"))
         options.setdefault("password", os.environ.get("REDISCLI_AUTH"))
+        if "KVORUMTOOL_CACERT" in os.environ:
+            options = {"ssl": True, "ssl_check_hostname": True,
+                       "ssl_ca_certs": os.environ["KVORUMTOOL_CACERT"],
+                       "ssl_certfile": os.environ.get("KVORUMTOOL_CERT"),
+                       "ssl_keyfile": os.environ.get("KVORUMTOOL_KEY"), **options}
         self.give_up_after_s = give_up_after_s
         self.nodes = [
             redis.Redis(host=host, port=int(port), decode_responses=True, socket_connect_timeout=1,

@@ -53,6 +53,24 @@ class Tasks(unittest.TestCase):
             (site.folder / "first.py").write_text(local)
             self.assertEqual(site.run(f"{sys.executable} first.py"), "hello\n")
 
+    def test_a_node_without_a_leader_replies_pong(self) -> None:
+        site = self.bootstrap()
+        site.run("kvorum-tool call kv1.example CONFIG SET election-park-timeout 100")
+        site.kill(2, 3)
+        (ping,) = recipe("develop/connect.md", "Connect a program")
+        ping = ping.replace("kv1.example -p 6479", f"127.0.0.1 -p {site.ports[1] + 1}")
+        wait_until(lambda: "CLUSTERDOWN" in site.run(ping.replace(" ping", " get key")), "the loss of the leader")
+        self.assertEqual(site.run(ping), "PONG\n")
+
+    def test_the_examples_print_what_the_pages_show(self) -> None:
+        site = self.bootstrap()
+        pages = "".join(page.read_text("utf-8") for page in sorted(DOCS.glob("develop/*.md")))
+        examples = re.findall(r"\$ python3 docs/(\S+)\n(.*?)```", pages, re.S)
+        self.assertEqual(len(examples), 6)
+        addresses = " ".join(f"127.0.0.1:{site.ports[machine] + 1}" for machine in site.running)
+        for program, output in examples:
+            self.assertEqual(site.run(f"{sys.executable} -B {DOCS / program} {addresses}"), output)
+
     def test_a_cache_evicts_also_after_a_restart(self) -> None:
         site = self.bootstrap()
         configure, watch = recipe("develop/cache.md", "Run a cache")
