@@ -2,7 +2,7 @@
 """crash_test.py <kvorum-server> [unittest arguments]
 
 A command that crashes the nodes is named, a crash loop is detected, and kvorum-tool makes a new cluster
-without that command. Runs the recipe "A command crashes every node" of docs/recover/crash-loop.md.
+without that command. Runs the recipe "A command crashes every node" of released/procedures.md.
 """
 import contextlib
 import re
@@ -18,7 +18,7 @@ from pathlib import Path
 
 from kvorum_cluster import PATIENCE_S, Cluster, ReplyError, Writer, limited_to, wait_until
 from kvorum_groups import fields_of
-from kvorum_manual import recipe
+from kvorum_manual import RELEASED, recipe
 
 SERVER = TOOL = None
 DATA_LIMIT = 450 << 20
@@ -92,7 +92,7 @@ class Recipe(WithTool):
         wait_until(lambda enough=writer.acknowledged + 50: writer.acknowledged > enough, "writes after the snapshot")
         position = self.crash(cluster)
         writer.ending.set()
-        verify, show, restore, *starts = recipe("recover/crash-loop.md", "A command crashes every node")
+        verify, show, restore, *starts = recipe(RELEASED, "A command crashes every node")
 
         def run(line, directory, **more):
             line = line.replace("OLD-DIR", directory).replace("NEW-DIR", str(self.folder / "new"))

@@ -1,21 +1,23 @@
 # SPDX-License-Identifier: Apache-2.0
 """disaster_pages_test.py <kvorum-server>
 
-Follows the manual's pages on two clusters and on lost writes, on the cluster of kvorum-tool init --tls. Each
-page offers a choice of data to keep, and both choices run.
+Follows the manual's pages on two clusters, lost writes, a crash loop and a lost shard, on the cluster of
+kvorum-tool init --tls. Where a page offers a choice of data to keep, both choices run.
 """
+import os
 import re
 import shutil
 import sys
 import unittest
 from pathlib import Path
 
-from kvorum_cluster import wait_until
-from kvorum_manual import recipe
+from kvorum_cluster import PATIENCE_S, wait_until
+from kvorum_manual import code_block, recipe
 from kvorum_site import Site
 
 SERVER = Path(sys.argv.pop(1)).resolve()
 INIT, _ = recipe("operate/install.md", "Install a cluster")
+SERVICE_USER = os.geteuid() or 999  # only root can give files to another user
 
 
 class Disaster(unittest.TestCase):
@@ -29,8 +31,21 @@ class Disaster(unittest.TestCase):
         return self.site.configs[machine].with_name("data")
 
     def run_on(self, machine: int, line: str) -> str:
+        if line == "sudo systemctl start kvorum":
+            self.site.start(machine)
+            return ""
+        if line == "sudo systemctl stop kvorum":
+            self.site.kill(*self.site.running.keys() & {machine})
+            return ""
+        line = line.replace("sudo ", "").replace("-g kvorum", "-g $(id -g)")
         line = line.replace("/etc/kvorum", str(self.site.configs[machine].parent))
         return self.site.run(line.replace("/var/lib/kvorum", str(self.data(machine))))
+
+    def restore_for_the_service(self, machine: int, line: str) -> str:
+        os.chown(self.data(machine), SERVICE_USER, -1)
+        output = self.run_on(machine, line)
+        self.assertEqual({file.stat().st_uid for file in self.data(machine).rglob("*")}, {SERVICE_USER})
+        return output
 
     def start_a_majority(self, *machines: int) -> None:
         self.site.start(*machines)
@@ -39,11 +54,14 @@ class Disaster(unittest.TestCase):
     def wait_for_message(self, machine: int, message: str) -> None:
         wait_until(lambda: message in self.site.configs[machine].with_name("log").read_text(), message)
 
-    def make_a_new_cluster(self, survivor: int) -> None:
-        self.run_on(survivor, recipe("recover/quorum-loss.md", "Quorum loss")[1])
+    def remove_other_nodes(self, survivor: int) -> None:
         config = self.site.configs[survivor]
         config.write_text(re.sub(rf'(?m)^cluster-nodes .*({survivor}=[^\s"]+).*', r"cluster-nodes \1",
                                  config.read_text()))
+
+    def make_a_new_cluster(self, survivor: int) -> None:
+        self.run_on(survivor, recipe("recover/quorum-loss.md", "Quorum loss")[1])
+        self.remove_other_nodes(survivor)
         self.site.start(survivor)
         self.site.shards("id")
 
@@ -131,9 +149,125 @@ class LostWrites(Disaster):
         self.data(1).rename(self.site.folder / "copy")
         self.site.run(self.REPLACE)
         self.assert_three_nodes_have(b"instead")
-        (restore,) = recipe("recover/keys.md", "Restore keys into a running cluster")
+        restore, _ = recipe("recover/keys.md", "Restore keys into a running cluster")
         self.site.run(restore.replace("/backup/kvorum.snap", "copy").replace("cart:", "miss"))
         self.assert_three_nodes_have(b"instead", b"missing")
+
+
+class CrashLoop(Disaster):
+    def setUp(self) -> None:
+        self.site = self.enterContext(Site(SERVER))
+        self.site.data_limit = 450 << 20
+        self.site.extra += "maxmemory-hard 64gb\n"  # the default would refuse the command
+        self.site.run(INIT)
+        self.start_a_majority(1, 2, 3)
+
+    def crash(self) -> str:
+        """Restarts the nodes, as systemd would, until one reports the crash loop. Returns the position."""
+        site = self.site
+        client = self.enterContext(site.connect(site.ports[1] + 1))
+        client("SET", "before", 1)
+        client.send(["SETBIT", "huge", 4_000_000_000, 1])
+
+        def report() -> list[str]:
+            site.start(*(machine for machine, node in site.running.items() if node.poll() == 4))
+            logs = "".join(config.with_name("log").read_text() for config in site.configs.values())
+            return re.findall(r"crash loop at (\S+)", logs)
+        return str(wait_until(report, "a crash loop", 4 * PATIENCE_S)[0])
+
+    def test_skip_the_command(self) -> None:
+        position = self.crash()
+        stop, verify, show, restore, start, move_aside = (
+            line.replace("12.3", position) for line in recipe("recover/crash-loop.md", "A command crashes every node"))
+        for machine in 1, 2, 3:
+            self.run_on(machine, stop)
+
+        def end_of_log(machine: int) -> tuple[int, int]:
+            ((index, term),) = re.findall(r"last index (\d+) term (\d+)", self.run_on(machine, verify))
+            return int(term), int(index)
+        *others, chosen = sorted((1, 2, 3), key=end_of_log)
+        self.assertIn("setbit huge", self.run_on(chosen, show))
+        self.assertIn(f"skipped {position} (setbit)", self.restore_for_the_service(chosen, restore))
+        self.assertIn("setbit huge", self.run_on(chosen, show.replace(" --index", "/replaced-* --index")))
+        self.remove_other_nodes(chosen)
+        self.run_on(chosen, start)
+        self.site.shards("id")
+        for machine in others:
+            self.run_on(machine, move_aside)
+            self.assertEqual(list(self.data(machine).iterdir()), [])
+        self.add(*others)
+        self.assert_three_nodes_have(b"before")
+
+
+class LostShard(Disaster):
+    """The second shard has the key `a`. Machines 4 to 6 become nodes 7 to 9."""
+
+    STOP, MOVE_ASIDE, INFO, SHARDS, INSTALL, RESTORE, START = recipe("recover/lost-shard.md", "Replace a lost shard")
+
+    def setUp(self) -> None:
+        self.site = self.enterContext(Site(SERVER))
+
+    def bootstrap(self, more: str = "") -> None:
+        self.site.run(INIT + more)
+        self.site.start(*self.site.configs)
+        self.site.shards("id")
+        for key in "ab":
+            self.site.send("SET", key, "saved")
+
+    def install(self, machine: int) -> None:
+        site, config, etc = self.site, self.site.configs[machine], self.site.folder / f"etc{machine}"
+        lines = code_block("recover/lost-shard.md", "text").replace("node-id 7", f"node-id {machine + 3}")
+        for number, port in site.ports.items():
+            lines = lines.replace(f"kv{number}.example:6379@16379", f"127.0.0.1:{port}@{port + 2}")
+        rest = re.sub(r"(?m)^(node-id|cluster-nodes|cluster-shard|join|learner) .*\n", "", config.read_text())
+        config.write_text(lines + rest.replace(str(config.parent), str(etc)))
+        etc.mkdir()
+        for name in "data", "data.old":
+            config.with_name(name).rename(etc / name)
+        site.configs[machine] = etc / config.name
+        self.run_on(machine, f"cd {config.parent} && {self.INSTALL}")
+
+    def prepare(self) -> str:
+        """Follows the page up to the restore, and returns that command with this cluster's values."""
+        for machine in 4, 5, 6:
+            self.run_on(machine, self.STOP)
+            self.run_on(machine, self.MOVE_ASIDE)
+            self.install(machine)
+        self.site.send("SET", "b", "meanwhile")
+        (cluster,) = re.findall(r"(?m)^cluster_id\n(\d+)", self.site.run(self.INFO))
+        ((group, slots),) = re.findall(r"group\n(\w+)\nslots\n(\S+)\nown\n0", self.site.run(self.SHARDS))
+        line = self.RESTORE.replace("6412908335", cluster).replace("5e1f0c2a9b7d3e41", group)
+        return str(line.replace("8192-16383", slots))
+
+    def assert_rejoined(self) -> None:
+        wait_until(lambda: self.site.shards("failures_tolerated") == [1, 1], "three voters in each shard")
+        self.assertEqual([node["id"] for node in self.site.shards("nodes")[1]], [7, 8, 9])
+        self.assertEqual([self.site.send("GETSET", key, 1) for key in "ab"], [b"saved", b"meanwhile"])
+
+    def test_from_a_backup(self) -> None:
+        self.bootstrap(" kv4.example kv5.example kv6.example --shards 2")
+        self.site.run(recipe("operate/back-up.md", "Sharded clusters")[0])
+        self.site.send("SET", "a", "lost")
+        restore = self.prepare()
+        for machine in 4, 5, 6:
+            self.restore_for_the_service(machine, restore.replace(" 7 ", f" {machine + 3} "))
+            self.run_on(machine, self.START)
+        self.assert_rejoined()
+
+    def test_from_a_survivor_after_a_split_and_without_one_command(self) -> None:
+        site = self.site
+        self.bootstrap()
+        site.run(*recipe("operate/shards.md", "Split a shard"))
+        site.shards("id")
+        site.send("SET", "a", "unwanted")
+        committed = max(site.info(machine)["commit_index"] for machine in (4, 5, 6))
+        wait_until(lambda: site.info(4)["durable_index"] >= committed, "all writes on the survivor")
+        restore = self.prepare().replace("/backup/kvorum", "/var/lib/kvorum.old").replace("7,8,9", "7")
+        (position,) = re.findall(r"(?m)^(\S+) .* unwanted", self.run_on(4, "kvorum-tool log /var/lib/kvorum.old"))
+        self.restore_for_the_service(4, re.sub(r"--slots \S+", f"--skip {position}", restore))
+        self.start_a_majority(4)
+        site.start(5, 6)
+        self.assert_rejoined()
 
 
 if __name__ == "__main__":

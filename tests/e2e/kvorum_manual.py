@@ -5,6 +5,7 @@ import textwrap
 from pathlib import Path
 
 DOCS = Path(__file__).resolve().parents[2] / "docs"
+RELEASED = Path(__file__).resolve().parent / "released/procedures.md"
 
 
 def code_block(page: str, language: str) -> str:

@@ -12,7 +12,7 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
-from kvorum_cluster import PATIENCE_S, Client, ClusterClient, die_with_parent, free_port, wait_until
+from kvorum_cluster import PATIENCE_S, Client, ClusterClient, free_port, limited_to, wait_until
 from kvorum_groups import fields_of
 
 EXTRA = "wal-segment-size 1mb\nelection-timeout 500\ndivision-timeout 30000\n"
@@ -31,6 +31,7 @@ class Site(ExitStack):
         self.running: dict[int, subprocess.Popen[bytes]] = {}
         self.login: tuple[str, str] | None = None  # an ACL user and its password
         self.extra = EXTRA
+        self.data_limit: int | None = None  # bytes of memory for each node that starts
         self.before_join: Callable[[Path], None] = lambda _folder: None
         self.callback(lambda: self.kill(*self.running))
 
@@ -61,7 +62,7 @@ class Site(ExitStack):
             config.write_text(config.read_text().replace(self.extra, "") + self.extra)
             with config.with_name("log").open("ab") as log:
                 self.running[machine] = subprocess.Popen([server or self.server, config], stdout=log, stderr=log,
-                                                         preexec_fn=die_with_parent)
+                                                         preexec_fn=limited_to(self.server, self.data_limit))
 
     def stop(self, *machines: int) -> None:
         for machine in machines:

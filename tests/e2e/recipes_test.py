@@ -20,13 +20,12 @@ from pathlib import Path
 import kvorum_manual
 from kvorum_cluster import LEVEL, PATIENCE_S, Client, ClusterClient, ReplyError, die_with_parent, free_port, wait_until
 from kvorum_groups import fields_of
-from kvorum_manual import recipe
+from kvorum_manual import RELEASED, recipe
 from kvorum_peer import CONTROL, Peer, hello
 from kvorum_tls import Authority
 from redis_server import Redis, differences, fill, info
 
 BINARIES = None
-RELEASED = Path(__file__).resolve().parent / "released/procedures.md"
 CARTS = {f"cart:{n}": b"%d" % n for n in range(40)}
 
 
@@ -334,7 +333,7 @@ class Backups(Secured):
     def test_lost_keys_come_back(self):
         self.send("FLUSHALL")
         self.send("SET", "cart:0", "newer")
-        (line,) = recipe("recover/keys.md", "Restore keys into a running cluster")
+        line, _ = recipe("recover/keys.md", "Restore keys into a running cluster")
         self.run_line(line)
         self.assertEqual({key: self.send("GET", key) for key in [*CARTS, "other"]},
                          CARTS | {"cart:0": b"newer", "other": None})
@@ -459,7 +458,7 @@ class Sharding(Secured):
         self.assertEqual(self.ask(self.wait_for_voters(4, 5, 6), "FLUSHALL"), "OK")
 
     def test_keys_come_back_from_a_backup_from_the_archive_and_without_one(self):
-        (restore,) = recipe("recover/keys.md", "Restore keys into a running cluster")
+        restore, _ = recipe("recover/keys.md", "Restore keys into a running cluster")
         (export,) = recipe("operate/migrate-to-redis.md", "Export an RDB file")
         self.flush_new_shard()
         self.wait_for_replication(4)
@@ -496,7 +495,7 @@ class Sharding(Secured):
         self.examples |= {"6412908335": self.info(1)["cluster_id"], "5e1f0c2a9b7d3e41": self.shards[1]["group"]}
         self.kill(4, 5, 6)
         self.configure(f"cluster-nodes {self.members(7, 8, 9)}")
-        for line in recipe("recover/lost-shard.md", "Replace a lost shard"):
+        for line in recipe(RELEASED, "Replace a lost shard"):
             for number in "789":
                 self.run_line(re.sub(r"(?<=DIR |-id )7\b", number, line))
         wait_until(lambda: all(self.info(n).get("ready") for n in (7, 8, 9)), "the new nodes")
