@@ -91,7 +91,7 @@ kvorum_e2e(reference_pages_test WITH ${SERVER} $<TARGET_FILE:kvorum-tool>)
 add_test(NAME examples_test COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/examples_test.py ${SERVER})
 add_test(NAME task_pages_test COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/task_pages_test.py ${SERVER})
 set_tests_properties(examples_test task_pages_test PROPERTIES TIMEOUT 300 LABELS e2e)
-kvorum_e2e(disaster_pages_test getting_started_test upkeep_pages_test WITH ${SERVER})
+kvorum_e2e(data_pages_test disaster_pages_test getting_started_test upkeep_pages_test WITH ${SERVER})
 
 # docs/reference/metrics.md must agree with the server.
 add_test(NAME metrics_page COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/scripts/metrics-page

@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """upkeep_pages_test.py <kvorum-server>
 
-Follows the manual's pages on monitoring, restarts, addresses and a lost password, on the cluster of
-kvorum-tool init --tls. Needs Prometheus.
+Follows the manual's pages on monitoring, restarts, addresses, certificates, auditing and a lost password, and
+the preparation of an upgrade, on the cluster of kvorum-tool init --tls. Needs Prometheus and jq.
 """
 import json
 import re
 import shutil
+import signal
+import ssl
 import subprocess
 import sys
 import unittest
@@ -86,6 +88,45 @@ class Upkeep(unittest.TestCase):
                 move_ports(file, site.ports[machine], site.ports[machine + 3])
         self.start(4, 5, 6)
         self.assert_members_at(4, 5, 6)
+
+    def test_the_preparation_of_an_upgrade(self) -> None:
+        status, backup = re.findall(r"```sh\n *(kvorum-tool .*)", (DOCS / "upgrading.md").read_text("utf-8"))
+        self.site.run(status)
+        self.assertRegex(self.site.run(backup), "1 keys .* verified")
+
+    def test_renewed_certificates(self) -> None:
+        site = self.site
+        for heading in "Issue a certificate for a client", "Renew the certificates":
+            site.run(*recipe("operate/certificates.md", heading))
+
+        def presents_its_file(machine: int) -> bool:
+            renewed = ssl.PEM_cert_to_DER_cert(site.configs[machine].with_name("node.crt").read_text())
+            with site.connect(site.ports[machine]) as client:
+                return bool(client.socket.getpeercert(binary_form=True) == renewed)
+        shop = "prod/shop.client/client"
+        self.assertEqual(site.run(f"kvorum-tool call --cert {shop}.crt --key {shop}.key PING"), "PONG\n")
+        for node in site.running.values():
+            node.send_signal(signal.SIGHUP)
+        wait_until(lambda: all(map(presents_its_file, site.running)), "the new certificates")
+        self.assert_members_at(1, 2, 3)
+
+    def test_the_queries_of_the_audit_log(self) -> None:
+        site = self.site
+        for machine, config in site.configs.items():
+            config.write_text(config.read_text() + f"audit-file {config.parent}/audit.jsonl\naudit-level all\n")
+            site.stop(machine)
+            self.start(machine)
+        with site.connect(site.ports[1] + 1) as client:
+            number = str(client("CLIENT", "ID"))
+            for command in "FLUSHALL", "ACL SETUSER shop", "DEL orders":
+                client(*command.split())
+            self.assertRaisesRegex(ReplyError, "WRONGPASS", client, "AUTH", "wrong")
+        wait_until(lambda: "WRONGPASS" in site.configs[1].with_name("audit.jsonl").read_text(), "the last event")
+        for heading, answer in (("Who flushed the data?", "\tdefault\t127.0.0.1:"), ("Who touched a key?", '"del"'),
+                                ("Who changed a user or a setting, and did it work?", "acl|setuser"),
+                                ("Who was refused?", "WRONGPASS"), ("Is anything missing?", '"start"')):
+            for query in recipe("operate/audit.md", heading):
+                self.assertIn(answer, site.run("cd prod && " + query.replace("907", number)))
 
     def test_a_rescue_user_resets_the_password(self) -> None:
         site, config = self.site, self.site.configs[3]
