@@ -378,6 +378,7 @@ bool SimNode::Rot(uint64_t dice) {
 
 void SimNode::Mend() {
   doom_ = nullptr;  // otherwise it would die after it was mended
+  ++mends_;
   disk_slow_until_ = disk_stuck_until_ = reads_slow_until_ = reads_fail_until_ = 0;
   files_.ClearFaults();
   files_.SetCapacity(UINT64_MAX);

@@ -69,6 +69,7 @@ class SimNode {
   // after a raise of the feature level.
   void MayRefuse() { may_refuse_ = true; }
   void Mend();  // ends pauses and disk faults
+  [[nodiscard]] uint32_t mends() const { return mends_; }
 
   // ---- what it is -------------------------------------------------------------------------------
   [[nodiscard]] bool alive() const { return process_ != nullptr; }
@@ -180,6 +181,7 @@ class SimNode {
   Micros reads_slow_until_ = 0;
   Micros reads_fail_until_ = 0;
   Micros disk_stuck_until_ = 0;
+  uint32_t mends_ = 0;
   uint64_t memory_limit_ = 0;
   uint64_t overhead_ = 0;
   int oom_kills_ = 0;

@@ -33,6 +33,14 @@ void SimProcess::Later(Micros delay, std::function<void()> run) {
   });
 }
 
+void SimProcess::AfterDisk(Micros latency, std::function<void()> run) {
+  constexpr Micros kLookUs = 500'000;
+  if (latency <= kLookUs) return Later(latency, std::move(run));
+  Later(kLookUs, [this, latency, mends = owner_.mends(), run = std::move(run)] {
+    AfterDisk(owner_.mends() == mends ? latency - kLookUs : 0, run);
+  });
+}
+
 // ---- the log's disk ---------------------------------------------------------------------------
 
 void SimProcess::Save(raft::Save save) { Queue({DiskItem::Kind::kSave, std::move(save), {}}); }
@@ -64,7 +72,7 @@ void SimProcess::WriteDisk() {
   if (const Status status = Write(std::move(items)); !status.ok()) return DiskFailed(status);
   const Micros latency = owner_.DiskLatency(bytes);
   owner_.Wrote(latency);
-  Later(latency, [this] { SyncDisk(); });
+  AfterDisk(latency, [this] { SyncDisk(); });
 }
 
 // Queued saves become one batch, as in server/net/wal_thread.cc.
@@ -120,7 +128,7 @@ void SimProcess::Run(std::function<void()> work, std::function<void()> done) {
 }
 
 void SimProcess::StartJob() {
-  Later(owner_.DiskLatency(), [this] {
+  AfterDisk(owner_.DiskLatency(), [this] {
     jobs_.front().work();
     owner_.Input(std::move(jobs_.front().done));
     jobs_.pop_front();
@@ -135,13 +143,13 @@ void SimProcess::LogReader::Run(std::function<void()> work, std::function<void()
 
 void SimProcess::LogReader::Start() {
   SimNode& owner = process_.owner_;
-  process_.Later(owner.ReadLatency(), [this, &owner] {
+  process_.AfterDisk(owner.ReadLatency(), [this, &owner] {
     const disk::ReadFault fault = owner.NextReadFault();
     process_.read_failed_ |= fault != disk::ReadFault::kNone;
     owner.files().SetReadFault(fault);
     jobs_.front().work();
     owner.files().SetReadFault(disk::ReadFault::kNone);
-    process_.Later(owner.ReadLatency(), [this, &owner] {
+    process_.AfterDisk(owner.ReadLatency(), [this, &owner] {
       std::function<void()> done = std::move(jobs_.front().done);
       jobs_.pop_front();
       if (!jobs_.empty()) Start();

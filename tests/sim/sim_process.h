@@ -79,6 +79,8 @@ class SimProcess final : public replica::LogDisk,
   // An event of this process. If the process has died meanwhile, nothing happens. If it is paused,
   // the event comes later.
   void Later(Micros delay, std::function<void()> run);
+  // The same for the end of a disk operation. A long one ends early if the disk is mended.
+  void AfterDisk(Micros latency, std::function<void()> run);
 
   server::Booted booted;
   AuditChecker audit;
