@@ -180,6 +180,10 @@ void SnapshotsAcross(Lab& lab) {  // 97
   const NodeId leader = LeaderOf(lab, old_leads ? Release::kOld : Release::kNew);
   const NodeId behind = old_leads ? NodeId(1) : NodeId(3);
   lab.Kill(behind);
+  // A node that starts at the first level holds its requests for a while, so the load may not
+  // write.
+  lab.Expect(lab.Ask(leader, {"SET", "probe", lab.Unique()}, 8'000'000) == "+OK\r\n",
+             "a missed write");
   lab.Run(300'000);
   Snapshot(lab, leader);
   lab.Start(behind);
