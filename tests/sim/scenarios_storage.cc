@@ -413,6 +413,18 @@ void StuckDisks(Lab& lab) {  // 79
              "OK");
 }
 
+// Others outrun the leader's disk, but they are busy, and the only free follower is stuck, too.
+void OnlyAStuckFollowerIsFree(Lab& lab) {  // 79
+  const NodeId leader = lab.Begin(5);
+  lab.Run(500'000);
+  const auto followers = lab.Others(leader);
+  for (const NodeId id : {leader, followers[0]}) lab.node(id).StickDisk(2'000'000);
+  lab.Expect(lab.Ask(leader, {"SET", "probe", lab.Unique()}) == "+OK\r\n", "three disks suffice");
+  for (size_t i = 1; i < followers.size(); ++i) lab.node(followers[i]).Work(1'500'000);
+  lab.Run(1'400'000);
+  lab.Expect(lab.node(leader).node().member().stats().handed_over_disk.Get() == 0, "no hand-over");
+}
+
 void SlowFollowerDisk(Lab& lab) {  // 80
   lab.plan.delay_most_us = 300;
   lab.plan.sync_most_us = 500;
@@ -530,6 +542,7 @@ constexpr Scenario kScenarios[] = {
     {78, "names lost because the directory was not synced", LostNames},
     {79, "leader's disk takes seconds", StuckLeaderDisk},
     {79, "all disks are stuck", StuckDisks},
+    {79, "only a follower with a stuck disk is free", OnlyAStuckFollowerIsFree},
     {80, "one slow follower disk", SlowFollowerDisk},
     {82, "crash between vote and entries", BetweenVoteAndEntries},
     {83, "a disk put back to an old image", OldDiskImage},

@@ -77,6 +77,36 @@ void ALinkIsLostBehindAQueue(Lab& lab) {  // 121
   lab.Expect(*ok == kClients, "OK for each of the writes, not for " + std::to_string(*ok));
 }
 
+// Writes that are known to take long wait outside of the log. These look quick, and the disks hold
+// them back until all are in it. So they wait as committed entries, for longer than the timeouts.
+void ACommittedQueue(Lab& lab) {  // 121
+  constexpr int kClients = 155;
+  constexpr Micros kWorks = 15'000;
+  constexpr Micros kApartUs = 500;
+  BeginAtNewestLevel(lab);
+  for (const NodeId id : lab.world().Ids()) {
+    lab.Kill(id);
+    lab.node(id).config().indoubt_timeout_ms = 1'000;  // a member reads it at its start
+    lab.Start(id);
+  }
+  const NodeId leader = lab.WaitForLeader(lab.ET(10));
+  const NodeId follower = lab.Others(leader)[lab.rng.Below(2)];
+  lab.Ask(leader, LongWrite(0, lab.Unique()));
+  for (const NodeId id : lab.world().Ids()) lab.node(id).StickDisk(kSlackUs);
+  auto ok = std::make_shared<int>(0);
+  for (int i = 0; i < kClients; ++i) {
+    SimClient& client = lab.Client();
+    client.Use(i % 4 == 0 ? follower : leader, server::PortKind::kProxy);
+    client.Ask(LongWrite(kWorks, lab.Unique()),
+               [ok](const check::Op& op) { *ok += op.reply == "+OK\r\n" ? 1 : 0; });
+    lab.Run(kApartUs);
+  }
+  lab.Run(3 * kSlackUs);
+  lab.network().Reset(leader, follower, 0);
+  lab.Until([&] { return *ok == kClients; }, kClients * kWorks + kSlackUs);
+  lab.Expect(*ok == kClients, "OK for each of the writes, not for " + std::to_string(*ok));
+}
+
 // Nobody writes to the log meanwhile. The leader, or the client's own node, is at a long read. It
 // lasts longer than the twelve timeouts for which a follower waits while its link holds.
 void WritesDuringALongRead(Lab& lab) {  // 122
@@ -126,6 +156,7 @@ void ARestartRepeatsLittle(Lab& lab) {  // 124
 constexpr Scenario kScenarios[] = {
     {121, "a queue of writes that each take long", AQueueOfLongWrites},
     {121, "a link is lost while forwarded writes wait in that queue", ALinkIsLostBehindAQueue},
+    {121, "such writes are committed before their cost is known", ACommittedQueue},
     {122, "writes while the leader or the client's node is at a long read", WritesDuringALongRead},
     {123, "all replicas execute a long write at the same time", AllReplicasWorkAtTheSameTime},
     {124, "a restart repeats little of many long writes", ARestartRepeatsLittle},
