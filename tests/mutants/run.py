@@ -93,6 +93,23 @@ def search(simulator: str, mutant: plant.Mutant, seeds: int) -> tuple:
     return first if first[0] or mutant.scenario is None else simulate(simulator, mutant.id, seeds, mutant.scenario)
 
 
+def passes_without_mutant(arguments: argparse.Namespace, mutants: list[plant.Mutant]) -> bool:
+    """Runs whatever is to find these mutants. The scenario None stands for the random runs."""
+    scenarios = dict.fromkeys(mutant.scenario for mutant in mutants if mutant.test is None)
+    tests = sorted({mutant.test for mutant in mutants} - {None})
+    passes = True
+    with concurrent.futures.ThreadPoolExecutor(arguments.jobs) as pool:
+        runs = {f"scenario {scenario}" if scenario else "random runs":
+                pool.submit(simulate, arguments.simulator, "", arguments.seeds, scenario) for scenario in scenarios}
+        runs |= {test: pool.submit(run_test, arguments.simulator, "", test) for test in tests}
+        for name, run in runs.items():
+            finding, _, seconds = run.result()
+            verdict = f"FAILED at seed {finding.seed}: {finding.how}" if finding else f"passed in {seconds:.0f} s"
+            print(f"== without a mutant: {name}: {verdict}", file=sys.stderr, flush=True)
+            passes &= finding is None
+    return passes
+
+
 def row(mutant, finding, seconds):
     seed = finding.seed if finding else "**not found**"
     how = finding.how if finding else ""
@@ -120,21 +137,8 @@ def main():
         sys.exit(f"run.py: no mutant {', '.join(sorted(unknown))}")
     mutants = [mutant for mutant in mutants if not only or mutant.id in only]
 
-    finding, code, seconds = simulate(arguments.simulator, "", arguments.seeds)
-    if code != 0:
-        print(f"without a mutant: seed {finding.seed} fails: {finding.how}", file=sys.stderr)
+    if not passes_without_mutant(arguments, mutants):
         return 1
-    for scenario in sorted({mutant.scenario for mutant in mutants} - {None}):
-        finding, code, _ = simulate(arguments.simulator, "", 0, scenario)
-        if code != 0:
-            print(f"without a mutant: scenario {scenario}, seed {finding.seed} fails: {finding.how}", file=sys.stderr)
-            return 1
-    for test in sorted({mutant.test for mutant in mutants} - {None}):
-        finding, code, _ = run_test(arguments.simulator, "", test)
-        if code != 0:
-            print(f"without a mutant: {test} fails: {finding.how}", file=sys.stderr)
-            return 1
-    print(f"== without a mutant: {arguments.seeds} seeds pass in {seconds:.0f} s", file=sys.stderr)
 
     rows = {}
     missed = []
