@@ -10,7 +10,7 @@ import unittest
 from pathlib import Path
 
 from kvorum_cluster import wait_until
-from kvorum_manual import code_block, recipe
+from kvorum_manual import code_block, key_restores, recipe
 from kvorum_site import Site
 from redis_server import Redis, info
 
@@ -41,7 +41,7 @@ class Data(unittest.TestCase):
         site.run(BACKUP)
         site.send("MSET", "cart:7", "damaged", "cart:8", "newer")
         site.send("DEL", "cart:9")
-        missing, damaged = recipe("recover/keys.md", "Restore keys into a running cluster")
+        missing, damaged = key_restores()
         self.assertIn("skip db0 cart:7", site.run(missing + " --dry-run"))
         site.run(missing)
         self.assertIn("restore db0 cart:7", site.run(damaged + " --dry-run"))

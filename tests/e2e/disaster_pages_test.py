@@ -12,7 +12,7 @@ import unittest
 from pathlib import Path
 
 from kvorum_cluster import PATIENCE_S, wait_until
-from kvorum_manual import code_block, recipe
+from kvorum_manual import code_block, key_restores, recipe
 from kvorum_site import Site
 
 SERVER = Path(sys.argv.pop(1)).resolve()
@@ -149,7 +149,7 @@ class LostWrites(Disaster):
         self.data(1).rename(self.site.folder / "copy")
         self.site.run(self.REPLACE)
         self.assert_three_nodes_have(b"instead")
-        restore, _ = recipe("recover/keys.md", "Restore keys into a running cluster")
+        restore, _ = key_restores()
         self.site.run(restore.replace("/backup/kvorum.snap", "copy").replace("cart:", "miss"))
         self.assert_three_nodes_have(b"instead", b"missing")
 

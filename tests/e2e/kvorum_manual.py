@@ -32,3 +32,9 @@ def recipe(page, heading):
             commands += lines
     assert commands, f'"{heading}" in docs/{page} has no commands'
     return commands
+
+
+def key_restores() -> list[str]:
+    """The commands for missing and for damaged keys, as the page's last step runs them."""
+    trials = recipe("recover/keys.md", "Restore keys into a running cluster")
+    return [trial.removesuffix(" --dry-run") for trial in trials]

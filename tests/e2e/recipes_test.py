@@ -20,7 +20,7 @@ from pathlib import Path
 import kvorum_manual
 from kvorum_cluster import LEVEL, PATIENCE_S, Client, ClusterClient, ReplyError, die_with_parent, free_port, wait_until
 from kvorum_groups import fields_of
-from kvorum_manual import RELEASED, recipe
+from kvorum_manual import RELEASED, key_restores, recipe
 from kvorum_peer import CONTROL, Peer, hello
 from kvorum_tls import Authority
 from redis_server import Redis, differences, fill, info
@@ -333,7 +333,7 @@ class Backups(Secured):
     def test_lost_keys_come_back(self):
         self.send("FLUSHALL")
         self.send("SET", "cart:0", "newer")
-        line, _ = recipe("recover/keys.md", "Restore keys into a running cluster")
+        line, _ = key_restores()
         self.run_line(line)
         self.assertEqual({key: self.send("GET", key) for key in [*CARTS, "other"]},
                          CARTS | {"cart:0": b"newer", "other": None})
@@ -458,7 +458,7 @@ class Sharding(Secured):
         self.assertEqual(self.ask(self.wait_for_voters(4, 5, 6), "FLUSHALL"), "OK")
 
     def test_keys_come_back_from_a_backup_from_the_archive_and_without_one(self):
-        restore, _ = recipe("recover/keys.md", "Restore keys into a running cluster")
+        restore, _ = key_restores()
         (export,) = recipe("operate/migrate-to-redis.md", "Export an RDB file")
         self.flush_new_shard()
         self.wait_for_replication(4)

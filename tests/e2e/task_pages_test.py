@@ -45,13 +45,15 @@ class Tasks(unittest.TestCase):
         self.assertEqual(site.send("GET", "key"), b"moved")
         self.assertEqual(site.send("SET", "key", 1), "OK")
 
+    def run_program(self, site: Site, page: str, machine: int) -> str:
+        program = code_block(page, "python").replace("kv1.example", "127.0.0.1")
+        (site.folder / "first.py").write_text(program.replace("6479", str(site.ports[machine] + 1)))
+        return site.run(f"{sys.executable} first.py")
+
     def test_a_first_connection(self) -> None:
         site = self.bootstrap()
-        program = code_block("develop/connect.md", "python")
         for machine in site.running:
-            local = program.replace("kv1.example", "127.0.0.1").replace("6479", str(site.ports[machine] + 1))
-            (site.folder / "first.py").write_text(local)
-            self.assertEqual(site.run(f"{sys.executable} first.py"), "hello\n")
+            self.assertEqual(self.run_program(site, "develop/connect.md", machine), "hello\n")
 
     def test_a_node_without_a_leader_replies_pong(self) -> None:
         site = self.bootstrap()
@@ -90,6 +92,8 @@ class Tasks(unittest.TestCase):
         add, remove = recipe("operate/users.md", "Rotate a password")
         for line in *recipe("operate/users.md", "Create a user"), add:
             self.assertEqual(site.run(line), "OK\n")
+        site.run(*recipe("operate/certificates.md", "Issue a certificate for a client"))
+        self.assertEqual(self.run_program(site, "operate/users.md", 1), "book\n")
         with site.connect(site.ports[1] + 1) as client:
             for password in "old-password", "new-password":
                 client("AUTH", "shop", password)
