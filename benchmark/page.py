@@ -2,13 +2,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs each command of README.md that is followed by its output, and replaces that output.
 
-The page is written after each command, so an interrupted run can go on with --resume."""
+The page is written after each command, so an interrupted run can go on with --resume. A command that fails
+keeps its old output, and does not stop the others."""
 import argparse
 import os
 import re
 import shlex
 import subprocess
 import sys
+from collections.abc import Callable
 from pathlib import Path
 
 import newer_servers
@@ -22,29 +24,45 @@ PREAMBLE = re.compile(r"\A(Kvorum at commit|\d+ trials each).*?\n\n", re.DOTALL)
 
 
 def run(command: str) -> str:
-    program, *arguments = shlex.split(command.replace("\\\n", " "))
+    print(f"== {command}", flush=True)
+    program, *arguments = map(os.path.expandvars, shlex.split(command.replace("\\\n", " ")))
     if not Path(ROOT, "benchmark", program, "__main__.py").exists():
         program += ".py"
-    output = subprocess.check_output([sys.executable, f"benchmark/{program}", *arguments], cwd=ROOT, text=True)
+    return subprocess.check_output([sys.executable, f"benchmark/{program}", *arguments], cwd=ROOT, text=True)
+
+
+def as_markdown(output: str) -> str:
     output = PREAMBLE.sub("", output).strip()
-    return f"\n{output}\n\n" if output.startswith("|") else f"```\n{output}\n```\n"
+    return f"\n{output}\n\n" if "\n|---" in output else f"```\n{output}\n```\n"
+
+
+def renew(page: Path, commands: list[str], label: str, output_of: Callable[[str], str]) -> list[str]:
+    """Returns the commands that have failed. The page may be edited while a command runs."""
+    failed = []
+    for command in commands:
+        try:
+            output = as_markdown(output_of(command))
+        except subprocess.CalledProcessError as error:
+            print(error.output, flush=True)
+            failed.append(command)
+            continue
+        text = page.read_text("utf-8")
+        found = next(found for found in MEASUREMENT.finditer(text) if found["command"] == command)
+        page.write_text(f"{text[:found.start('commit')]}{label}:\n{output}{text[found.end('output'):]}", "utf-8")
+    return failed
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--resume", action="store_true", help="keep the outputs of this commit")
+    parser.add_argument("--resume", action="store_true", help="keep the outputs of these programs")
     parser.add_argument("--only", default="", help="run only the commands that match this regular expression")
     options = parser.parse_args()
     newer_servers.valkey_or_exit(Path(ROOT, "build/bench"))  # in_turn.py does not fetch them
-    now = commit() + (", optimized build" if os.environ.get("OPTIMIZED") == "yes" else "")
-    for number in range(len(MEASUREMENT.findall(PAGE.read_text("utf-8")))):
-        found = list(MEASUREMENT.finditer(PAGE.read_text("utf-8")))[number]
-        if (options.resume and found["commit"] == now) or not re.search(options.only, found["command"]):
-            continue
-        print(f"== {found['command']}", flush=True)
-        output = run(found["command"])
-        text = found.string
-        PAGE.write_text(f"{text[:found.start('commit')]}{now}:\n{output}{text[found.end('output'):]}", "utf-8")
+    label = commit() + (", optimized build" if os.environ.get("OPTIMIZED") == "yes" else "")
+    commands = [found["command"] for found in MEASUREMENT.finditer(PAGE.read_text("utf-8"))
+                if re.search(options.only, found["command"]) and not (options.resume and found["commit"] == label)]
+    if failed := renew(PAGE, commands, label, run):
+        sys.exit("\n  ".join(["These commands have failed:", *failed]))
 
 
 if __name__ == "__main__":

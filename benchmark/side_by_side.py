@@ -14,6 +14,7 @@ import shutil
 import subprocess
 import sys
 import time
+from pathlib import Path
 
 import chart
 import etcd_writes
@@ -76,6 +77,10 @@ def one_run(peer, figures, measure, loads, folder):
 
 
 def commit():
+    """The commit of the measured programs. Optimized ones are kept while their sources stay the same."""
+    if os.environ.get("OPTIMIZED") == "yes":
+        built = Path(ROOT, "build/optimized/built-commit")
+        return (built.read_text("utf-8").strip() if built.exists() else "") or "unknown"
     done = subprocess.run(["git", "-C", ROOT, "rev-parse", "--short", "HEAD"], capture_output=True, text=True)
     return done.stdout.strip() or "unknown"
 

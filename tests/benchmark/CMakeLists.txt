@@ -16,4 +16,5 @@ add_test(NAME production_test COMMAND Python3::Interpreter
 set_tests_properties(production_test PROPERTIES TIMEOUT 300 LABELS e2e RUN_SERIAL ON)
 add_test(NAME bench_report_test COMMAND Python3::Interpreter
   ${CMAKE_CURRENT_SOURCE_DIR}/bench_report_test.py)
-set_tests_properties(bench_report_test PROPERTIES TIMEOUT 60)
+add_test(NAME bench_page_test COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/page_test.py)
+set_tests_properties(bench_report_test bench_page_test PROPERTIES TIMEOUT 60)
