@@ -201,7 +201,7 @@ def rows():
     sentinel = (f"{title} Sentinel, down after 500 ms", lambda folder: ValkeySentinel(server, folder, 500), RespWriter)
     cluster = (f"{title} Cluster, node timeout 500 ms", lambda folder: ValkeyCluster(server, folder, 500), RespWriter)
     by_signal = {KILL: (kvorum, proxy, etcd, tuned, sentinel, cluster),
-                 STOP: (kvorum, proxy, etcd, sentinel, cluster),
+                 STOP: (kvorum, proxy, etcd, tuned, sentinel, cluster),
                  TERM: (kvorum, proxy, etcd)}
     return [(*row, number) for number, chosen in by_signal.items() for row in chosen]
 
