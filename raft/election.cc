@@ -208,6 +208,8 @@ void Core::OnPreVote(NodeId from, const PreVote& m) {
   if (m.term > hard_state_.term && from == leader()) PeerUnreachable(from);
   const bool grant = m.term > hard_state_.term && log_.IsUpToDate(m.last_index, m.last_term) &&
                      now_ >= promise_until_ && !LeaderSeemsAlive() && MayVote();
+  // Peers take term 0 for a malformed message, and close the link.
+  if (!grant && hard_state_.term == Term()) return;
   SendNow(from, PreVoteReply{grant ? m.term : hard_state_.term, grant});
   if (grant) YieldTo(from, m);
 }

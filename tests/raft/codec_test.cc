@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "base/rng.h"
+#include "raft/core.h"
 #include "tests/raft/trace_cluster.h"
 
 namespace kvorum::raft {
@@ -93,6 +94,18 @@ TEST(Codec, ImpossibleNumbersAreRefused) {
   EXPECT_FALSE(
       Decode(Bytes(InstallSnapshot{Term(1), {Index(1), Term(1), {NodeId(1)}}, 9, 10, "xx"}))
           .has_value());
+}
+
+// A member refuses right after its start, while a promise of its previous process may still hold.
+TEST(Codec, PeersCanReadAllThatAMemberWithoutATermAnswers) {
+  for (const Message& message : Samples()) {
+    Core core({.id = NodeId(1), .bootstrap = {NodeId(1), NodeId(2), NodeId(3)}}, {}, 0);
+    core.Step(NodeId(2), message);
+    Output out;
+    core.Take(out);
+    for (const Outgoing& answer : out.send_now)
+      EXPECT_TRUE(Decode(Bytes(answer.message)).has_value()) << Describe(answer.message);
+  }
 }
 
 TEST(Codec, ConfigurationsThatMakeNoSenseAreRefused) {

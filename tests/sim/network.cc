@@ -46,7 +46,8 @@ size_t BulkBytes(const server::PeerMessage& message) {
   return std::holds_alternative<server::Busy>(message) ? 0 : bytes;
 }
 
-constexpr uint64_t kEncodedOneIn = 8;  // of the seeds
+// Of the seeds, except for Raft's control messages, which are cheap to encode in all.
+constexpr uint64_t kEncodedOneIn = 8;
 
 server::PeerMessage EncodedAndDecoded(const server::PeerMessage& message) {
   std::string bytes;
@@ -97,7 +98,8 @@ void Network::Send(NodeId from, NodeId to, server::PeerMessage message) {
   Link& link = links_[{from, to}];
   const size_t bytes = BulkBytes(message);
   link.sent += bytes;
-  if (world_.plan().seed % kEncodedOneIn == 1) message = EncodedAndDecoded(message);
+  const bool is_control = bytes == 0 && std::holds_alternative<raft::Message>(message);
+  if (is_control || world_.plan().seed % kEncodedOneIn == 1) message = EncodedAndDecoded(message);
   if (bytes == 0 && std::holds_alternative<server::ForwardReply>(message))
     return SendAhead(from, to, {branch, std::move(message)});
   if (bytes == 0 || (link.rate == 0 && std::holds_alternative<raft::Message>(message)))
