@@ -174,6 +174,8 @@ void LongAlone(Lab& lab) {  // 9
 
 void OneLinkToTheLeader(Lab& lab) {  // 10
   const NodeId leader = lab.Begin();
+  // A new cluster holds requests for a moment, until the leader has heard every member's level.
+  lab.Expect(lab.Ask(leader, {"SET", "probe", lab.Unique()}) == "+OK\r\n", "the first write");
   lab.Load(3);
   const Term term = lab.term();
   lab.CutBoth(leader, lab.Others(leader)[1]);
