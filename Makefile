@@ -183,8 +183,8 @@ redis-suite:    ##tests run Redis's test suite against Kvorum; downloads the dis
 	@scripts/build release kvorum-server
 	@python3 tests/compat/redis_suite.py --server build/release/bin/kvorum-server
 
-campaign:       ##tests long run of simulation, differential tests, fuzzing and chaos: SEEDS=100000 SCENARIOS=200 COURSE=200 CLIENTS=300 STARTS=10 SHORTCUTS=3000 COSTS=60 NEIGHBOURS=100 FUZZ=0.1 CHAOS=600; 0 skips one
-	@scripts/campaign
+campaign:       ##tests long run of simulation, differential tests, fuzzing and chaos: SEEDS=100000 SCENARIOS=200 COURSE=200 CLIENTS=300 STARTS=10 SHORTCUTS=3000 COSTS=60 NEIGHBOURS=100 FUZZ=0.1 CHAOS=600; 0 skips one, ONLY=groups selects one
+	@scripts/campaign $(ONLY)
 
 mutants:        ##tests mutation testing: the tests must find each bug in SEEDS=2000; select: ONLY=id,id
 	@scripts/mutants $(or $(SEEDS),2000) $(ONLY)

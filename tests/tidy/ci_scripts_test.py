@@ -82,9 +82,14 @@ class Qualify(Repository):
 
     def test_failed_and_skipped_checks_are_no_pass_and_run_again(self):
         code, ran, results = self.qualify(cases="tsan) exit 1;; compat) echo 'OK (skipped=2)';;")
-        self.assertEqual((code, len(ran), results), (1, 11, {"tsan": "FAILED", "compat": "skipped cases"}))
+        self.assertEqual((code, len(ran), results), (1, 21, {"tsan": "FAILED", "compat": "skipped cases"}))
         self.assertEqual(self.qualify(), (0, ["tsan", "compat"], {}))
         self.assertEqual(self.qualify("fuzz"), (0, ["fuzz"], {}))
+
+    def test_each_part_of_the_campaign_is_a_check(self):
+        parts = re.findall(r"^part (\w+)", (ROOT / "scripts/campaign").read_text(), re.M)
+        failed = self.qualify(cases="campaign) exit 1;;")[2]
+        self.assertEqual(list(failed), [f"campaign-{part}" for part in parts if part != "fuzz"])
 
     def test_it_resumes_at_the_interrupted_check(self):
         self.assertEqual(self.qualify(cases="cross) kill 0;;")[0], 130)
