@@ -72,7 +72,7 @@ struct Node::PeerHandlers {
     if (own_group) parts.warm_up.OnAnswer(from, answer);
   }
   void operator()(const MemoryOverhead& overhead) {
-    if (own_group) parts.uses.OnOverhead(from, overhead, parts.room.guard().LogCacheBytes());
+    if (own_group) parts.uses.OnOverhead(from, overhead, parts.room.guard().CommonOverhead());
   }
   void operator()(SilentNodes& report) {
     if (own_group) parts.liveness.OnReport(from, std::move(report));

@@ -64,6 +64,8 @@ if(KVORUM_SCENARIOS)
   kvorum_seeded_test(sim_two_shards SEEDS 300 ${sim} --scenario 220)
   # Few seeds have a reply in flight just when the client's node leaves the shard.
   kvorum_seeded_test(sim_split_pipelines SEEDS 600 ${sim} --scenario 222)
+  # Seed 12 fills a small voter between two of its reports.
+  kvorum_seeded_test(sim_memory_ceiling SEEDS 15 ${sim} --scenario 281)
   kvorum_seeded_test(sim_capture SEEDS 100 ${sim} --scenario 295)
 endif()
 

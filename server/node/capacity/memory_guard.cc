@@ -88,7 +88,8 @@ void MemoryGuard::FindTightest(uint64_t overhead) {
       around_.member().core().IsLeader() ? overhead : std::ranges::min(least_lately_) + log_cache);
   peers_.ForEachVoter([&](NodeId voter, const PeerMemory& peer) {
     if (around_.now().boot_us < peer.overhead_holds_until) {
-      const uint64_t by_now = peer.overhead + Without(log_cache, peer.own_log_cache);
+      const uint64_t by_now =
+          peer.overhead + std::max<int64_t>(CommonOverhead() - peer.own_common, 0);
       Consider(voter, peer.limit, Without(by_now + around_.machine().DataBytes(), data_));
     } else {
       Consider(voter, peer.limit, std::min(overhead, PlannedOverhead(peer.limit) + log_cache));
@@ -123,6 +124,12 @@ void MemoryGuard::FollowLimit() {
 uint64_t MemoryGuard::LogCacheBytes() const {
   return std::min<uint64_t>(around_.member().core().log().bytes(),
                             around_.config().log_memory_bytes);
+}
+
+int64_t MemoryGuard::CommonOverhead() const {
+  const store::Machine& machine = around_.machine();
+  return static_cast<int64_t>(LogCacheBytes() + machine.MemoryBytes() + machine.RoundingBytes()) -
+         static_cast<int64_t>(machine.DataBytes());
 }
 
 uint64_t MemoryGuard::SafeGrowth(uint64_t data) const {

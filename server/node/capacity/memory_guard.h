@@ -41,8 +41,9 @@ class MemoryGuard {
   [[nodiscard]] uint64_t cache_capacity() const { return cache_capacity_; }
   // How much this process may grow from its present size, whatever that consists of.
   [[nodiscard]] uint64_t SafeGrowth(uint64_t data) const;
-  // The Raft log in this node's memory, without a backlog. It grows alike on all members.
-  [[nodiscard]] uint64_t LogCacheBytes() const;
+  // The part of a MemoryOverhead that grows alike on all members: the cache of the Raft log, and
+  // what the data takes beyond its replicated size. Packed data may take less.
+  [[nodiscard]] int64_t CommonOverhead() const;
   // For MemoryOverhead.
   [[nodiscard]] std::optional<uint64_t> lasting_overhead() const { return lasting_overhead_; }
   // Memory that could be given back must not wait.
@@ -53,6 +54,8 @@ class MemoryGuard {
   [[nodiscard]] uint64_t measure_at() const { return measure_at_; }
 
  private:
+  // The Raft log in this node's memory, without a backlog.
+  [[nodiscard]] uint64_t LogCacheBytes() const;
   [[nodiscard]] uint64_t limit() const { return around_.config().machine_memory; }
   void FollowLimit();
   // Both return the overhead.

@@ -36,10 +36,10 @@ void UseExchange::OnKeyUses(NodeId from, const KeyUses& usage) {
   around_.machine().NoteUses(usage.keys);
 }
 
-void UseExchange::OnOverhead(NodeId from, const MemoryOverhead& overhead, uint64_t own_log_cache) {
+void UseExchange::OnOverhead(NodeId from, const MemoryOverhead& overhead, int64_t own_common) {
   PeerMemory& memory = memory_[from];
   memory.overhead = std::min(overhead.bytes, memory.limit);
-  memory.own_log_cache = own_log_cache;
+  memory.own_common = own_common;
   memory.overhead_holds_until = around_.now().boot_us + kReportHoldsUs;
 }
 

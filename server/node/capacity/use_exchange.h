@@ -19,9 +19,9 @@ namespace kvorum::server {
 
 // Another node's last report of its memory.
 struct PeerMemory {
-  uint64_t limit = 0;          // 0: not known
-  uint64_t overhead = 0;       // see MemoryOverhead
-  uint64_t own_log_cache = 0;  // MemoryGuard::LogCacheBytes when `overhead` came
+  uint64_t limit = 0;      // 0: not known
+  uint64_t overhead = 0;   // see MemoryOverhead
+  int64_t own_common = 0;  // MemoryGuard::CommonOverhead when `overhead` came
   Micros overhead_holds_until = 0;
   Micros limit_holds_until = 0;
 };
@@ -36,7 +36,7 @@ class UseExchange {
   // caught up tells nothing about its memory, because the data may not fit.
   void TellIfDue(bool caught_up, std::optional<uint64_t> overhead);
   void OnKeyUses(NodeId from, const KeyUses& usage);
-  void OnOverhead(NodeId from, const MemoryOverhead& overhead, uint64_t own_log_cache);
+  void OnOverhead(NodeId from, const MemoryOverhead& overhead, int64_t own_common);
 
   // Visits the other voters whose limit is known. A silent one counts too, so that it can return
   // after a restart, unless the data has outgrown its limit already.
