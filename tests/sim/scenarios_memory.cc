@@ -173,7 +173,8 @@ void AVoterReturnsTooSmall(Lab& lab) {  // 282
   lab.Kill(small);
   shard.ExpectWrites(30 * kMiB);
   if (lab.rng.OneIn(1, 2)) shard.Save();
-  lab.node(small).LimitMemory(16 * kMiB, kMiB);
+  // A snapshot drops the spare room of strings, which can be half of the cache.
+  lab.node(small).LimitMemory(12 * kMiB, kMiB);
   lab.Start(small);
   shard.ExpectWrites(4 * kMiB);
   lab.Expect(lab.Until([&] { return lab.node(small).oom_kills() == 1; }, kLeaderPatienceUs),
