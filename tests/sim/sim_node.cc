@@ -690,7 +690,12 @@ void SimNode::End(uint64_t connection) {
   const server::Session& session = *it->second.session;
   it->second.gave_up = woke_at_ == world_.events().now() && !session.Owed();
   it->second.closed_without_leader = node().member().core().leader() == NodeId() && !session.Owed();
+  client_left_at_ = world_.events().now();
   process_->node->InputEnded(it->second.session);
+}
+
+bool SimNode::ClientHasJustLeft() const {
+  return world_.events().now() - client_left_at_ < kFarewellUs;
 }
 
 std::string SimNode::Ghosts() const {

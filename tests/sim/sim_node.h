@@ -128,6 +128,7 @@ class SimNode {
   void Disconnect(uint64_t connection);
   // The clients that have gone and still have a session, although nothing of theirs is under way.
   [[nodiscard]] std::string Ghosts() const;
+  [[nodiscard]] bool ClientHasJustLeft() const;
 
   // Adds the counters of this life to the world's figures.
   void CollectFigures();
@@ -170,6 +171,7 @@ class SimNode {
   Micros boot_offset_;
   int64_t rate_millionths_;  // of true time
   UnixMs wall_offset_ms_ = 0;
+  Micros client_left_at_ = 0;
   Micros paused_until_ = 0;
   Micros woke_at_ = -1;                        // when the process last went on after a long pause
   Micros machine_until_ = 0;                   // its boot clock was set back for a pause until then

@@ -266,7 +266,8 @@ bool World::Converged(Branch branch) const {
     if (node(id).node().machine().group().sweeps() || !KnowsAllGroups(node(id))) return false;
     if (node(id).node().machine().migration().active()) return false;
     // The last command of a client that has left may still wait for a shard that was down.
-    if (plan_.migrates && !node(id).Ghosts().empty()) return false;
+    if ((plan_.migrates || node(id).ClientHasJustLeft()) && !node(id).Ghosts().empty())
+      return false;
     if (raised && node(id).node().machine().feature_level() != store::kFeatureLevel) return false;
     if (!applied) applied = member.applied();
     if (member.applied() != *applied || member.core().commit() != *applied ||
