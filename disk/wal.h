@@ -90,6 +90,8 @@ struct Recovered : LogSummary {
   bool shorter_than_witness = false;
   Index witness_index;  // the index that it once reached
   Term witness_term;
+  // A bad last batch was cut. It may have been durable, if a power loss took the witness too.
+  bool had_torn_tail = false;
   Index commit;        // raft::Save::commit, the newest that was written down
   bool fresh = false;  // nothing was there: first start
   std::string note;    // empty, or what was cut or repaired, for people

@@ -182,6 +182,7 @@ void Wal::Report(LogContents found, Recovered* out) {
   out->shorter_than_witness = owed_.owed;
   out->witness_index = owed_.owed ? owed_.owed_index : last_index_;
   out->witness_term = owed_.owed ? owed_.owed_term : last_term_;
+  out->had_torn_tail = found.had_torn_tail;
   out->commit = commit_;
   out->note = std::move(found.note);
 }

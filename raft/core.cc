@@ -53,7 +53,9 @@ Core::Core(const Options& options, Restart restart, Micros now)
   KV_CHECK(commit_ <= log_.last_index());
   KV_CHECK(log_.last_term() <= hard_state_.term);
   uncommitted_bytes_ = log_.BytesAfter(commit_);
-  if (!configuration().IsSoleVoter(options_.id) || !MayCampaign()) return;
+  const bool is_alone = configuration().IsSoleVoter(options_.id);
+  if (restart.had_torn_tail && !is_alone) torn_tail_ = TornTail(now);
+  if (!is_alone || !MayCampaign()) return;
   // A sole voter that once had peers may have promised one of them a lease. It leads only when that
   // promise has run out.
   if (configuration().removed_up_to == NodeId() && configuration().learners.empty()) {

@@ -175,10 +175,11 @@ void Core::StartElection(Campaign kind, Micros evidence_until) {
 void Core::CheckVotes() {
   const Candidate& candidate = std::get<Candidate>(role_);
   if (IsQuorum(configuration(), candidate.granted)) {
-    if (candidate.pre) {
-      StartElection(Campaign::kVote, candidate.evidence_until);
-    } else {
+    if (!candidate.pre) {
       BecomeLeader();
+    } else if (torn_tail_.MaySupport({log_.last_term(), log_.last_index()}, configuration(),
+                                     now_)) {
+      StartElection(Campaign::kVote, candidate.evidence_until);
     }
   } else if (IsBlocked(configuration(), candidate.refused) && now_ >= candidate.evidence_until) {
     BecomeFollower(hard_state_.term, NodeId());
@@ -206,8 +207,10 @@ void Core::OnPreVote(NodeId from, const PreVote& m) {
   // A leader that asks for the next term has stopped leading. If it restarted before a reconnect
   // was refused, this is the only evidence.
   if (m.term > hard_state_.term && from == leader()) PeerUnreachable(from);
+  torn_tail_.NoteLog(from, {m.last_term, m.last_index}, now_);
   const bool grant = m.term > hard_state_.term && log_.IsUpToDate(m.last_index, m.last_term) &&
-                     now_ >= promise_until_ && !LeaderSeemsAlive() && MayVote();
+                     now_ >= promise_until_ && !LeaderSeemsAlive() && MayVote() &&
+                     torn_tail_.MaySupport({m.last_term, m.last_index}, configuration(), now_);
   // Peers take term 0 for a malformed message, and close the link.
   if (!grant && hard_state_.term == Term()) return;
   SendNow(from, PreVoteReply{grant ? m.term : hard_state_.term, grant});
@@ -243,7 +246,8 @@ void Core::OnVote(NodeId from, const Vote& m) {
   const bool idle = (follower != nullptr && follower->leader == NodeId()) ||
                     (candidate != nullptr && candidate->pre);
   const bool grant = m.term == hard_state_.term && free && idle && (m.transfer || !bound) &&
-                     log_.IsUpToDate(m.last_index, m.last_term) && MayVote();
+                     log_.IsUpToDate(m.last_index, m.last_term) && MayVote() &&
+                     torn_tail_.MaySupport({m.last_term, m.last_index}, configuration(), now_);
   if (grant) {
     SetHardState(m.term, from);
     BecomeFollower(m.term, NodeId());
@@ -260,6 +264,7 @@ void Core::OnVoteReply(NodeId from, Term term, bool granted, bool pre) {
   if (candidate == nullptr || candidate->pre != pre || candidate->yields) return;
   if (granted && term != hard_state_.term + (pre ? 1 : 0)) return;  // for an older campaign
   if (!granted && term < hard_state_.term && !pre) return;
+  if (granted) torn_tail_.NoteLog(from, {log_.last_term(), log_.last_index()}, now_);
   AddOnce(granted ? candidate->granted : candidate->refused, from);
   CheckVotes();
 }
@@ -310,6 +315,8 @@ bool Core::HeardFromLeader(NodeId from, Term term) {
     follower = &std::get<Follower>(role_);
   }
   if (follower->leader != from) return false;
+  // Before its first commit, a leader may not know of all committed entries.
+  if (torn_tail_.Matters(now_) && MatchesLeader() && log_.TermAt(commit_) == term) torn_tail_ = {};
   follower->heard_at = now_;
   follower->leader_lost = false;
   LeaderLives(*follower);

@@ -241,6 +241,30 @@ void TailLostAndTheOtherCopyAway(Lab& lab) {  // 72
              "it has caught up");
 }
 
+// The power loss takes the victim's witness too, so its corrupt batch looks torn.
+void CorruptTailLooksTorn(Lab& lab) {  // 72
+  KeepOneSegment(lab);
+  const NodeId leader = lab.Begin();
+  const NodeId victim = lab.Others(leader)[0];
+  const NodeId behind = lab.Others(leader)[1];
+  FillSegment(lab, leader);
+  lab.Isolate(behind);
+  const std::string value = "last-" + lab.Unique();
+  lab.Expect(lab.Ask(leader, {"SET", "probe", value}) == "+OK\r\n", "the write is acknowledged");
+  for (const NodeId id : lab.world().Ids()) lab.Power(id, disk::CrashMode::kDropUnsynced);
+  lab.world().watcher().Damaged(victim);
+  SimNode& node = lab.node(victim);
+  const std::string path = NewestSegment(node);
+  node.files().Corrupt(path, node.files().Contents(path).rfind(value));
+  lab.network().Heal();
+  lab.Start(victim);
+  lab.Start(behind);
+  lab.Run(lab.Random(0, 3'000'000));
+  lab.Start(leader);
+  lab.WaitForLeader(lab.ET(12));
+  lab.Expect(lab.Ask(victim, {"GET", "probe"}).ends_with(value + "\r\n"), "the write is kept");
+}
+
 void MisdirectedWrite(Lab& lab) {  // 73
   Damage(
       lab,
@@ -533,6 +557,7 @@ constexpr Scenario kScenarios[] = {
     {72, "log shortened", ShortenedLog},
     {72, "a tail lost under a leader that stays", TailLostUnderTheSameLeader},
     {72, "a tail lost while the only other copy is away", TailLostAndTheOtherCopyAway},
+    {72, "a corrupt tail that looks torn", CorruptTailLooksTorn},
     {73, "misdirected write", MisdirectedWrite},
     {74, "missing segment, left-over files", MissingSegment},
     {75, "fsync fails once and the pages are clean", SyncFailsOnce},

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A torn write at the end of the log looks like a synced one that the power loss has corrupted. So
+// a member that has cut one off may lack entries that it acknowledged, and its own log cannot judge
+// a candidate's. It supports only the best log that it has seen, once it has seen one of every
+// majority. Another voter may never return, so this rule ends after a while.
+#pragma once
+
+#include <utility>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/time.h"
+#include "raft/configuration.h"
+
+namespace kvorum::raft {
+
+class TornTail {
+ public:
+  using LogEnd = std::pair<Term, Index>;
+
+  TornTail() = default;  // the log is whole
+  explicit TornTail(Micros found_at);
+
+  // The peer's log is at most as good as one with this end.
+  void NoteLog(NodeId peer, LogEnd end, Micros now);
+  [[nodiscard]] bool MaySupport(LogEnd candidate, const Configuration& members, Micros now) const;
+  [[nodiscard]] bool Matters(Micros now) const { return now < until_; }
+
+ private:
+  Micros until_ = 0;
+  std::vector<NodeId> seen_;
+  LogEnd best_;
+};
+
+}  // namespace kvorum::raft
