@@ -9,10 +9,24 @@
 namespace kvorum::server {
 namespace {
 
+size_t InputOf(const Session& session) {
+  return session.input.size() + session.backlog.bytes() + session.queue.bytes();
+}
+
+// Relayed requests cannot wait in a socket, but each node sends only a window of them. So they are
+// accepted, unless many nodes together could exhaust the memory.
+bool RelayedInputFits(const std::map<uint64_t, std::unique_ptr<Session>>& all, uint64_t available) {
+  uint64_t bytes = 0;
+  for (const auto& [id, session] : all) {
+    if (session->source == Source::kRelayed) bytes += InputOf(*session);
+  }
+  return bytes <= std::max<uint64_t>(2 * kCarriedBytes, available / 3);
+}
+
 // A client cannot help what the node has granted, or has taken in one read and not executed yet.
 size_t AcceptedInputOf(const Session& session) {
   const BufferClaim& claim = session.account.request;
-  const size_t held = session.input.size() + session.backlog.bytes() + session.queue.bytes();
+  const size_t held = InputOf(session);
   const bool is_ahead = session.WaitsForNode() || claim.sequence != 0;
   return std::min(held, claim.granted + (claim.waits() ? session.input.size() : 0) +
                             (is_ahead ? 2 * resp::kReadStepBytes : 0));
@@ -91,8 +105,11 @@ std::vector<Session*> ClientMemory::ChooseVictims(
   const auto is_stalled = [now](const Session& session) {
     return session.unread_since != 0 && now - session.unread_since >= kStalledClientUs;
   };
-  const auto accepted = [now](const Session& session) {
-    return AcceptedInputOf(session) + AcceptedOutputOf(session, now);
+  const bool relayed_fits = RelayedInputFits(all, available_);
+  const auto accepted = [&](const Session& session) {
+    const bool takes_all = relayed_fits && session.source == Source::kRelayed;
+    return (takes_all ? InputOf(session) : AcceptedInputOf(session)) +
+           AcceptedOutputOf(session, now);
   };
   std::vector<Session*> candidates;
   Session* reader = nullptr;  // of the largest reply
