@@ -16,6 +16,8 @@ namespace kvorum::replica {
 inline constexpr size_t kApplyBytesPerTurn = size_t{256} << 10;
 inline constexpr size_t kApplyEntriesPerTurn = 1024;
 inline constexpr Micros kApplyUsPerTurn = 5'000;
+// A request meets several turns on its way, so they are shorter while other work takes little time.
+inline constexpr Micros kLeastApplyUsPerTurn = 2'000;
 
 // Release 0.4.0 used this snapshot-log-percentage by default, and volumes were sized for it.
 inline constexpr uint32_t kShortLogPercent = 10;

@@ -406,9 +406,13 @@ Micros Member::ApplyCommitted() {
   if (halted_ || machine_.ReclaimsFirst()) return 0;
   size_t bytes = 0;
   size_t entries = 0;
+  const Micros other_work_us =
+      now_.boot_us - std::exchange(backlog_left_at_, {}).value_or(now_.boot_us);
+  const auto budget_us =
+      static_cast<uint64_t>(std::clamp(2 * other_work_us, kLeastApplyUsPerTurn, kApplyUsPerTurn));
   const uint64_t before_us = stats_.apply_us.SumUs();
   while (bytes < kApplyBytesPerTurn && entries < kApplyEntriesPerTurn &&
-         stats_.apply_us.SumUs() - before_us < uint64_t{kApplyUsPerTurn}) {
+         stats_.apply_us.SumUs() - before_us < budget_us) {
     reads_.Serve();  // some reads must not see the entries after their read point
     const raft::Entry* const entry = log_reads_.NextToApply();
     if (entry == nullptr || !ApplyEntry(*entry)) break;
@@ -419,7 +423,9 @@ Micros Member::ApplyCommitted() {
   if (entries == 0) return 0;
   cut_.EntriesApplied();
   core_.Applied(machine_.applied());
-  return static_cast<Micros>(stats_.apply_us.SumUs() - before_us);
+  const auto took = static_cast<Micros>(stats_.apply_us.SumUs() - before_us);
+  if (machine_.applied() < core_.commit()) backlog_left_at_ = now_.boot_us + took;
+  return took;
 }
 
 // False: this release must not execute the entry, nor any behind it.

@@ -271,6 +271,8 @@ class Member {
   Index saved_to_;               // the last index that the disk has or will have
   std::array<Index, 3> tended_;  // the applied, durable and snapshot index at the last TendLog
   Micros tend_at_ = 0;
+  // If the last turn has left entries unapplied: when it would have ended without other work.
+  std::optional<Micros> backlog_left_at_;
 
   // Applying.
   Index seen_commit_;

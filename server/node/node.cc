@@ -202,8 +202,10 @@ void Node::EndTurn(Now time) {
                               parts_->notifications.pubsub().clients() > 0);
   TendGroups();
   parts_->sessions.FreeClosed();
-  if (parts_->stats.has_replies())
-    parts_->stats.EndTurn(now().boot_us + stopwatch().Read() - began);
+  if (!parts_->stats.has_replies() && parts_->batches.empty()) return;
+  const Micros took = stopwatch().Read() - began;
+  parts_->batches.EndTurn(took);
+  if (parts_->stats.has_replies()) parts_->stats.EndTurn(now().boot_us + took);
 }
 
 // These have much longer periods of their own, and no request waits for them. Asking each of them

@@ -35,7 +35,12 @@ void Batches::TimeCommits() {
     timed_ = batch->id;
     if (!oldest && batch->term == core.term()) oldest = batch->at;
   }
-  if (oldest) scheduler_.NoteCommit(around_.now().boot_us - *oldest);
+  if (!oldest) return;
+  // An acknowledgement may have waited through the last turn, unless the thread was idle since. If
+  // that time counted, long turns would widen the window, and a wide window would keep them long.
+  const Micros now = around_.now().boot_us;
+  const Micros idle = std::clamp<Micros>(now - last_turn_.ended_at, 0, last_turn_.took);
+  scheduler_.NoteCommit(now - *oldest, last_turn_.took - idle);
 }
 
 void Batches::SetHold(const Hold& hold) {

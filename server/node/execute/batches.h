@@ -31,6 +31,7 @@ class Batches final : public OwnEntries {
   void BeginTurn();
   // Tells the scheduler how long a commit takes. Call it before the turn's requests.
   void TimeCommits();
+  void EndTurn(Micros took) { last_turn_ = {took, around_.now().boot_us + took}; }
   [[nodiscard]] bool log_has_room() const { return log_has_room_; }
   // Whether a write that waits for the log would get on now, here or at another leader.
   [[nodiscard]] bool TakesWaiting() const {
@@ -97,6 +98,10 @@ class Batches final : public OwnEntries {
   Rng rng_;
   raft::Proposed admission_change_;  // the newest entry with such a change
   store::EnvelopeWriter writer_;
+  struct {
+    Micros took = 0;
+    Micros ended_at = 0;
+  } last_turn_;
   Batch open_{.id = 1};            // its id is that of the next proposal
   std::deque<Batch> batches_;      // proposed; id ascends
   replica::ProposalId timed_ = 0;  // the newest batch whose commit was noticed

@@ -26,11 +26,15 @@ void FairQueue::Leave(Session& session) {
   shortest_first_ = 0;
 }
 
+const FairQueue::Band& FairQueue::NextBand() const {
+  return *std::ranges::min_element(
+      bands_, {}, [](const Band& band) { return std::pair(band.sessions.empty(), band.served); });
+}
+
 Session& FairQueue::TakeNext(Micros now) {
   SetLateAside(bands_[kShort], now);
   SetLateAside(bands_[kBulk], now);
-  const Band& next = *std::ranges::min_element(
-      bands_, {}, [](const Band& band) { return std::pair(band.sessions.empty(), band.served); });
+  const Band& next = NextBand();
   // An empty band saves up no credit.
   const Nanos served = next.served;
   for (Band& band : bands_) band.served = std::max<Nanos>(band.served - served, 0);

@@ -24,6 +24,7 @@ class FairQueue {
   // `cost` is that of its next request. `continues`: the session has just had a quantum.
   void Join(Session& session, Nanos cost, bool continues, Micros now);
   void Leave(Session& session);
+  [[nodiscard]] bool NextIsShort() const { return !empty() && &NextBand() == &bands_[kShort]; }
   // The queue must not be empty.
   Session& TakeNext(Micros now);
   // A negative cost corrects an estimate. Time that nobody else wants is free.
@@ -46,6 +47,7 @@ class FairQueue {
   [[nodiscard]] FairPlace& PlaceOf(Session& session) const {
     return session.account.places[static_cast<size_t>(resource_)];
   }
+  [[nodiscard]] const Band& NextBand() const;
   void ChargeContended(Session& session, Nanos cost);
   [[nodiscard]] Session& ShortestPipeline() const;
   void SetLateAside(Band& band, Micros now);

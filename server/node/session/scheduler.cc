@@ -26,8 +26,11 @@ void Scheduler::BeginTurn() {
 bool Scheduler::IsFree(Resource resource) const {
   if (resource == Resource::kTurn) return turn_left_ > 0;
   const raft::Core& core = around_.member().core();
-  return !core.IsLeader() || (!window_.IsFull() && window_.PacedUntil() <= around_.now().boot_us &&
-                              core.uncommitted_bytes() < 2 * raft::kMaxInflightBytes);
+  if (!core.IsLeader()) return true;
+  if (core.uncommitted_bytes() >= 2 * raft::kMaxInflightBytes) return false;
+  // One short write may follow a long one at once.
+  return (!window_.IsFull() && window_.PacedUntil() <= around_.now().boot_us) ||
+         (window_.newest() >= kQuantumNs && QueueOf(resource).NextIsShort());
 }
 
 Session* Scheduler::VisitNext(Resource resource) {

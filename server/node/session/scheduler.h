@@ -68,6 +68,9 @@ class Scheduler {
                                    const store::CommandRow& row, const Request& request) const {
     return model_.Expect(session.account.costs, resource, row, request);
   }
+  [[nodiscard]] bool IsLight(const Session& session, const RequestCost& cost) const {
+    return session.account.heavy_until <= now_ && cost.ns < kQuantumNs;
+  }
   // False: the session is in the resource's queue now.
   [[nodiscard]] bool Admit(Session& session, Resource resource, Nanos cost) {
     if (&session != visited_) return true;
@@ -85,7 +88,7 @@ class Scheduler {
   void NoteProposed(const Session& session, WriteCost& cost);
   void NoteApplied(Session& session, const WriteCost& cost, Micros took);
   void NoteLost(const WriteCost& cost);
-  void NoteCommit(Micros latency) { window_.NoteCommit(latency); }
+  void NoteCommit(Micros latency, Micros unread) { window_.NoteCommit(latency, unread); }
 
   // ---- the queues -------------------------------------------------------------------------------
   void NoteGivenUp(Session& session);

@@ -28,6 +28,7 @@ class WriteWindow {
     const Nanos burst = Slack() + std::min(latency_ / 2, kBurstNs);
     return open_ == 0 ? 0 : (paced_ - Paced(newest_) - burst) / kNsPerUs;
   }
+  [[nodiscard]] Nanos newest() const { return newest_; }
 
   void Add(Nanos cost, size_t bytes, Micros now) {
     bytes_ += bytes;
@@ -42,12 +43,14 @@ class WriteWindow {
     open_ -= cost;
     paced_ += Paced(took - cost);
   }
-  // One stall of a disk must not open the window wide.
-  void NoteCommit(Micros latency) {
-    const Nanos sample = latency * kNsPerUs;
+  // `unread`: the part of the latency that this node's own work may have caused.
+  void NoteCommit(Micros latency, Micros unread) {
+    const Nanos whole = latency * kNsPerUs;
     // The least of the last thousand commits or more.
-    if (commits_++ % kCommitsPerEpoch == 0) least_ = {commits_ == 1 ? sample : least_[1], sample};
-    least_[1] = std::min(least_[1], sample);
+    if (commits_++ % kCommitsPerEpoch == 0) least_ = {commits_ == 1 ? whole : least_[1], whole};
+    least_[1] = std::min(least_[1], whole);
+    const Nanos sample = std::max<Nanos>(whole - unread * kNsPerUs, 1);
+    // One stall of a disk must not open the window wide.
     latency_ = latency_ == 0
                    ? sample
                    : latency_ + (std::min(sample, 2 * latency_ + kSlackNs) - latency_) / 8;
@@ -55,8 +58,8 @@ class WriteWindow {
 
  private:
   static constexpr Nanos kSlackNs = 1'000'000;
-  static constexpr Nanos kWideSlackNs = 25'000'000;
-  static constexpr Nanos kRefillNs = 15'000'000;
+  static constexpr Nanos kWideSlackNs = 18'000'000;
+  static constexpr Nanos kRefillNs = 12'000'000;
   static constexpr Nanos kBurstNs = 4'000'000;
   static constexpr uint64_t kCommitsPerEpoch = 1024;
 
@@ -68,7 +71,7 @@ class WriteWindow {
   [[nodiscard]] Nanos Slack() const { return is_wide_ ? kWideSlackNs + latency_ : kSlackNs; }
   [[nodiscard]] Nanos Excess() const { return open_ - newest_ - latency_ - Slack(); }
   // The pace is a little faster than the execution, so that the window fills.
-  static Nanos Paced(Nanos cost) { return cost * 3 / 4; }
+  static Nanos Paced(Nanos cost) { return cost * 7 / 8; }
 
   Nanos open_ = 0;
   Nanos newest_ = 0;  // does not count, so that one long write is replicated while another runs
