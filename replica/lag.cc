@@ -57,6 +57,7 @@ void Lag::TurnEnds(LagCause awaited) {
   const Index done = core.IsLeader() ? Index::Max() : std::min(applied, core.log().durable_index());
   while (!notices_.empty() && notices_.front().index <= done) notices_.pop_front();
   awaited_ = awaited;
+  MeasureBacklog();
 
   if (is_severe_ != (us() >= (is_severe_ ? kRecoveredLagUs : kSevereLagUs))) {
     is_severe_ = !is_severe_;
@@ -71,6 +72,20 @@ void Lag::TurnEnds(LagCause awaited) {
   const auto unapplied = std::ranges::upper_bound(notices_, applied, {}, &Notice::index);
   const Micros patience = core.election_timeout_us() / (delays_reads_ ? 4 : 1);
   delays_reads_ = is_severe_ || (unapplied != notices_.end() && clock_ - unapplied->at >= patience);
+}
+
+void Lag::MeasureBacklog() {
+  const Index applied = member_.machine.applied();
+  const Index commit = member_.core.commit();
+  const Micros now = member_.now.boot_us;
+  if (applied >= commit) {
+    sample_ = {};
+    has_backlog_ = false;
+  } else if (applied >= sample_.index) {
+    sample_ = {commit, now};
+  } else if (now - sample_.at >= kApplyUsPerTurn) {
+    has_backlog_ = true;
+  }
 }
 
 LagCause Lag::cause() const {

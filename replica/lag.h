@@ -36,6 +36,8 @@ class Lag {
   [[nodiscard]] LagCause cause() const;
   // The leader would answer a read much sooner.
   [[nodiscard]] bool delays_reads() const { return delays_reads_; }
+  // Committed entries queue for this member's processor, and a read would wait for all of them.
+  [[nodiscard]] bool has_backlog() const { return has_backlog_; }
   // From kSevereLagUs on, until it is below kRecoveredLagUs. Clients should use another node.
   [[nodiscard]] bool is_severe() const { return is_severe_; }
 
@@ -45,6 +47,8 @@ class Lag {
     Micros at;
   };
 
+  void MeasureBacklog();
+
   Context member_;
   std::deque<Notice> notices_;  // of entries that are not applied or not durable here
   Micros clock_ = 0;
@@ -53,6 +57,8 @@ class Lag {
   Micros worked_at_ = 0;
   LagCause awaited_ = LagCause::kNetwork;
   std::array<Micros, kLagCauses.size()> waited_us_{};
+  Notice sample_{};  // a commit index, and when it was known here
+  bool has_backlog_ = false;
   bool delays_reads_ = false;
   bool is_severe_ = false;
   Index told_;

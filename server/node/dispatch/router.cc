@@ -86,6 +86,7 @@ bool Router::MayTryAsRead(const Session& session, const Request& request) const 
 std::optional<Verdict> Router::TryAsRead(Session& session, const Request& request,
                                          const store::CommandRow& row) {
   if (!neighbours_.Retired().empty() || around_.member().lag().delays_reads() ||
+      BypassesBacklog(session, request, row) ||
       (store::IsScript(row) && room_.MustWait(row, request.argv)) ||
       !replies_.Admits(session, replies_.To(Destination::Kind::kThisShard))) {
     return std::nullopt;
@@ -275,6 +276,18 @@ bool Router::AcceptsStale(const Session& session, const store::CommandRow& row) 
          neighbours_.Retired().empty();
 }
 
+// A follower that serves greedy readers applies more slowly than its leader. Their reads stay here,
+// because they would slow down the whole shard. Tracking and blocking need this node's own state.
+bool Router::BypassesBacklog(const Session& session, const Request& request,
+                             const store::CommandRow& row) const {
+  const replica::Member& member = around_.member();
+  if (!member.lag().has_backlog() || member.core().IsLeader()) return false;
+  if (!row.TakesKeys() || session.tracking != nullptr || session.blocked != nullptr) return false;
+  const RequestCost cost = sessions_.scheduler().Expect(session, Resource::kTurn, row, request);
+  const bool is_known = cost.ns > 0 || row.Has(store::kFlagFast);
+  return is_known && sessions_.scheduler().IsLight(session, cost);
+}
+
 Verdict Router::RunRead(Session& session, const Request& request, const store::CommandRow& row) {
   if (row.Has(store::kFlagKillsScript) && WaitsHere(session.source)) {
     return session.Owed() ? sessions_.Stalled(session, Stall::kOrder)
@@ -289,7 +302,7 @@ Verdict Router::RunRead(Session& session, const Request& request, const store::C
     }
     const bool redirects = session.kind == PortKind::kCluster && row.TakesKeys();
     if (redirects || !WaitsHere(session.source) || around_.member().lag().delays_reads() ||
-        !neighbours_.Retired().empty()) {
+        !neighbours_.Retired().empty() || BypassesBacklog(session, request, row)) {
       return Elsewhere(session, request, row);
     }
   }

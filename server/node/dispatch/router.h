@@ -109,6 +109,8 @@ class Router {
   Verdict Propose(Session& session, const Request& request, const store::CommandRow& row);
   [[nodiscard]] bool MayBeginBlocking(Session& session, const Request& request,
                                       const store::CommandRow& row);
+  [[nodiscard]] bool BypassesBacklog(const Session& session, const Request& request,
+                                     const store::CommandRow& row) const;
   [[nodiscard]] bool IsAboutToApply(Index index) const;
   [[nodiscard]] bool AcceptsStale(const Session& session, const store::CommandRow& row) const;
   Verdict Elsewhere(Session& session, const Request& request, const store::CommandRow& row);
