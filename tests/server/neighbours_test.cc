@@ -141,7 +141,7 @@ INSTANTIATE_TEST_SUITE_P(
     Seeds, DrawnLoad,
     [] {
       const uint64_t first = NumberFromEnvironment("NEIGHBOURS_FIRST", 1);
-      return testing::Range(first, first + NumberFromEnvironment("NEIGHBOURS_SEEDS", 8));
+      return testing::Range(first, first + NumberFromEnvironment("NEIGHBOURS_SEEDS", 24));
     }(),
     testing::PrintToStringParamName());
 
@@ -234,6 +234,27 @@ TEST_F(Admitting, ANewConnectionsCheapWritesTakeOneRoundTrip) {
   SetRoundTrip(40'000);
   const LoadedClient& client = Start({Via::kLeader, Always({"SET", "{b}k", "v"}), 1'000, 1});
   EXPECT_TRUE(RunUntil([&] { return client.IsDone(); }, 45'000));
+}
+
+TEST_F(Admitting, ALightReadDoesNotWaitForTheBacklogOfAFollower) {
+  Start({Via::kLeader, SlowWrite(1'000), 400});
+  Start({Via::kFollower, SlowRead(1'000), 400});
+  RunFor(kOneSecond / 2);
+  const LoadedClient& light = Start({Via::kFollower, Always({"GET", "{b}light"})});
+  RunFor(2 * kOneSecond);
+  EXPECT_EQ(light.trouble, "");
+  EXPECT_GT(light.replies, 100U);
+  EXPECT_LE(light.longest_round, 50'000);
+}
+
+TEST_F(Admitting, RelayedWritesMayExceedTheLimitOfTheirHost) {
+  for (uint64_t id = 1; id <= 3; ++id) group().at(id).config().maxmemory_clients = 2'000'000;
+  const auto store = Always({"SET", "{b}k", std::string(900'000, 'v')});
+  std::vector<LoadedClient*> clients(20);
+  for (LoadedClient*& client : clients) client = &Start({Via::kOtherShard, store, 1, 2});
+  EXPECT_TRUE(
+      RunUntil([&] { return std::ranges::all_of(clients, &LoadedClient::IsDone); }, kOneSecond));
+  for (const LoadedClient* const client : clients) EXPECT_EQ(client->trouble, "");
 }
 
 TEST(OneShortRequest, IsServedAsOftenAsATinyOne) {
