@@ -153,9 +153,10 @@ class CourseClient {
 
 class CourseRun {
  public:
-  CourseRun(const Config& config, uint64_t seed, bool restart)
+  CourseRun(const Config& config, uint64_t seed, bool restart, bool trace)
       : config_(config), lab_(seed), restart_(restart) {
     Plan& plan = lab_.plan;
+    plan.trace = trace;
     // Intervals as for a wide-area network, because the course counts every heartbeat.
     plan.election_ms = 600;
     plan.heartbeat_ms = 250;
@@ -275,12 +276,12 @@ std::string TierOf(double value, const std::vector<double>& tiers) {
   return std::to_string(tier);
 }
 
-CampaignResult RunConfig(const Config& config, bool restart, Campaign campaign) {
+CampaignResult RunConfig(const Config& config, bool restart, Campaign campaign, bool trace) {
   campaign.quiet = true;
   if (campaign.count == 0) campaign.count = kDefaultSeeds;
   return RunCampaign(campaign, [&](uint64_t seed) {
     Score score;
-    Report report = CourseRun(config, seed, restart).Run(&score);
+    Report report = CourseRun(config, seed, restart, trace).Run(&score);
     // Scores travel as figures, which processes can add up.
     report.figures.messages = static_cast<uint64_t>(score.messages);
     report.figures.unknown = static_cast<uint64_t>(score.unanswered);
@@ -309,7 +310,7 @@ void Print(const Config& config, bool restart, const CampaignResult& result) {
 
 }  // namespace
 
-bool RunCourse(const std::string& name, const Campaign& campaign) {
+bool RunCourse(const std::string& name, const Campaign& campaign, bool trace) {
   const std::vector<Config> configs = Load();
   std::printf(
       "means over %llu seeds; in brackets the tier, 0 is best, - has none\n",
@@ -328,7 +329,7 @@ bool RunCourse(const std::string& name, const Campaign& campaign) {
     for (const bool restart : {false, true}) {
       if (restart && !kills) continue;
       const auto [it, first] = done.try_emplace({config.run, restart});
-      if (first) it->second = RunConfig(config, restart, campaign);
+      if (first) it->second = RunConfig(config, restart, campaign, trace);
       Print(config, restart, it->second);
       ok &= it->second.ok;
     }

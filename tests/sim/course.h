@@ -17,6 +17,6 @@ namespace kvorum::sim {
 
 // `name` is "all", or a part of a generation/config name. Runs campaign.count seeds of each, 200 if
 // it is 0. Prints one line for each. False: a run has failed.
-bool RunCourse(const std::string& name, const Campaign& campaign);
+bool RunCourse(const std::string& name, const Campaign& campaign, bool trace);
 
 }  // namespace kvorum::sim

@@ -58,7 +58,8 @@ int Usage() {
       "kvorum-sim --migrations ...                     the same three with slots that migrate\n"
       "kvorum-sim --scenario N|all [--seeds COUNT] [--trace]\n"
       "                                                the scripted fault scenarios, by number\n"
-      "kvorum-sim --course NAME|all [--seeds COUNT]    the course simulator's scenarios, scored\n"
+      "kvorum-sim --course NAME|all [--seeds COUNT] [--trace]\n"
+      "                                                the course simulator's scenarios, scored\n"
       "kvorum-sim --list                               what scenarios there are\n",
       stderr);
   return 2;
@@ -240,7 +241,7 @@ int main(int argc, char** argv) {
   if (arguments.list) return List();
   if (!arguments.scenario.empty()) return RunScenarios(arguments);
   if (!arguments.course.empty()) {
-    return RunCourse(arguments.course, arguments.campaign) ? 0 : 1;
+    return RunCourse(arguments.course, arguments.campaign, arguments.trace) ? 0 : 1;
   }
   if (arguments.minimize) return Minimize(arguments);
   return arguments.seed != 0 ? ReplayOne(arguments) : RunMany(arguments);
