@@ -59,6 +59,8 @@ set_tests_properties(sim_swarm_rest PROPERTIES TIMEOUT 1200)
 kvorum_seeded_test(sim_groups SEEDS 500 ${sim} --groups)
 kvorum_seeded_test(sim_migrations SEEDS 300 ${sim} --migrations)
 kvorum_seeded_test(sim_course SEEDS 2 ${sim} --course all)
+# At seed 19, a snapshot covers the forwarded write of a client that has gone.
+kvorum_seeded_test(sim_heavy_loss SEEDS 20 ${sim} --course v0-2018/advanced-3)
 if(KVORUM_SCENARIOS)
   kvorum_seeded_test(sim_scenarios SEEDS 3 ${sim} --scenario all)
   kvorum_seeded_test(sim_two_shards SEEDS 300 ${sim} --scenario 220)

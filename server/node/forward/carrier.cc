@@ -359,7 +359,10 @@ void Carrier::ExpireWaits() {
 Micros Carrier::ExpiryOf(const Pending& pending, Micros timeout) const {
   constexpr Micros kQuietTimeouts = 12;
   constexpr Micros kMostTimeouts = 60;
-  if (pending.at <= interrupted_at_) return pending.at + timeout;
+  // The leader does not answer a client that has gone, and a snapshot hides the outcome.
+  const bool is_untold =
+      pending.covered && (pending.session->abandoned || pending.session->closed());
+  if (pending.at <= interrupted_at_ || is_untold) return pending.at + timeout;
   const replica::Member& member = around_.member();
   const bool will_answer = member.core().leader() == pending.leader &&
                            member.core().term() == pending.term && !member.lag().is_severe();
