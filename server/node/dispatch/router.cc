@@ -277,12 +277,15 @@ bool Router::AcceptsStale(const Session& session, const store::CommandRow& row) 
 }
 
 // A follower that serves greedy readers applies more slowly than its leader. Their reads stay here,
-// because they would slow down the whole shard. Tracking and blocking need this node's own state.
+// because they would slow down the whole shard. Key ages, tracking and blocking need this node's
+// own state.
 bool Router::BypassesBacklog(const Session& session, const Request& request,
                              const store::CommandRow& row) const {
   const replica::Member& member = around_.member();
   if (!member.lag().has_backlog() || member.core().IsLeader()) return false;
-  if (!row.TakesKeys() || session.tracking != nullptr || session.blocked != nullptr) return false;
+  if (!row.TakesKeys() || row.Has(store::kFlagShowsKeyUse) || session.tracking != nullptr ||
+      session.blocked != nullptr)
+    return false;
   const RequestCost cost = sessions_.scheduler().Expect(session, Resource::kTurn, row, request);
   const bool is_known = cost.ns > 0 || row.Has(store::kFlagFast);
   return is_known && sessions_.scheduler().IsLight(session, cost);
