@@ -352,7 +352,6 @@ class Reading {
     }
     const bool torn = evidence.any || scout.bad_offset() != scout.offset();
     if (torn && out_.vote.witness.batch <= scout.batch()) {
-      out_.had_torn_tail = true;
       Note("cut an unsynced batch: " + PathOf(last) + " at offset " +
            std::to_string(scout.offset()));
     }

@@ -94,7 +94,6 @@ struct LogContents : LogSummary {
   raft::SnapshotMeta recorded_base;
   uint64_t last_batch = 0;
   bool shorter_than_witness = false;
-  bool had_torn_tail = false;
   std::string note;
 };
 

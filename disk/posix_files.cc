@@ -17,6 +17,7 @@
 #include <cstdlib>
 #include <cstring>
 #include <filesystem>
+#include <fstream>
 #include <system_error>
 #include <utility>
 
@@ -367,6 +368,14 @@ Result<uint64_t> PosixFiles::FreeBytes(const std::string& dir) {
 }
 
 // The job is deferred only if the process can start no more threads.
+uint64_t PosixFiles::BootId() const {
+  std::string uuid;
+  std::ifstream("/proc/sys/kernel/random/boot_id") >> uuid;
+  std::erase(uuid, '-');
+  uint64_t id = 0;
+  return ParseHex16(std::string_view(uuid).substr(0, 16), &id) ? id : 0;
+}
+
 void PosixFiles::RunBoth(const std::function<void()>& beside, const std::function<void()>& here) {
   Thread thread;
   const bool started = thread.Start("kvorum-disk", beside).ok();

@@ -30,6 +30,7 @@ class PosixFiles final : public Files {
   Result<bool> Exists(const std::string& path) override;
   Result<uint64_t> FreeBytes(const std::string& dir) override;
   [[nodiscard]] uint64_t SectorBytes() const override { return kBlockBytes; }
+  [[nodiscard]] uint64_t BootId() const override;
   void RunBoth(const std::function<void()>& beside, const std::function<void()>& here) override;
   Result<std::unique_ptr<Lock>> LockFile(const std::string& path) override;
 

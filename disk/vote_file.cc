@@ -75,6 +75,7 @@ std::string EncodeWitness(uint64_t sequence, const Owner& owner, const Witness& 
   PutU64(slot, witness.owed_index.value());
   PutU64(slot, witness.owed_term.value());
   PutU64(slot, witness.commit.value());
+  PutU64(slot, witness.boot_id);
   return SealSlot(std::move(slot));
 }
 
@@ -112,6 +113,7 @@ WitnessSlot DecodeWitness(std::string_view bytes) {
   slot.witness.owed_index = Index(in.U64());
   slot.witness.owed_term = Term(in.U64());
   slot.witness.commit = Index(in.U64());
+  slot.witness.boot_id = in.U64();
   slot.good = in.ok();
   return slot;
 }

@@ -50,7 +50,8 @@ struct Witness {
   bool owed = false;
   Index owed_index;  // the index that it must reach
   Term owed_term;
-  Index commit;  // the newest commit index that this node knew
+  Index commit;          // the newest commit index that this node knew
+  uint64_t boot_id = 0;  // Files::BootId when the log was last written
 
   friend bool operator==(const Witness&, const Witness&) = default;
 };

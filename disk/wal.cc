@@ -191,6 +191,7 @@ Status Wal::SyncInner() {
   stats_.syncs.Add();
   dirty_ = false;
   synced_batch_ = batch_;
+  written_in_boot_ = boot_id_;
   if (Status s = WriteWitness(); !s.ok()) return s;
   return drop_pending_ ? DropOldSegments() : Status::Ok();
 }
@@ -262,6 +263,7 @@ Witness Wal::WitnessHere() const {
   witness.index = last_index_;
   witness.term = last_term_;
   witness.commit = commit_;
+  witness.boot_id = written_in_boot_;
   return witness;
 }
 

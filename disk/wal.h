@@ -90,8 +90,8 @@ struct Recovered : LogSummary {
   bool shorter_than_witness = false;
   Index witness_index;  // the index that it once reached
   Term witness_term;
-  // A bad last batch was cut. It may have been durable, if a power loss took the witness too.
-  bool had_torn_tail = false;
+  // The machine has restarted since the log was last written, so the witness may be out of date.
+  bool has_rebooted = false;
   Index commit;        // raft::Save::commit, the newest that was written down
   bool fresh = false;  // nothing was there: first start
   std::string note;    // empty, or what was cut or repaired, for people
@@ -218,8 +218,10 @@ class Wal {
   uint64_t batch_ = 0;         // last appended
   uint64_t synced_batch_ = 0;  // last durable
   Witness owed_;               // only its owed fields are used
-  Index commit_;               // the newest of all saves
-  Index witnessed_commit_;     // the one that the witness has
+  const uint64_t boot_id_ = files_.BootId();
+  uint64_t written_in_boot_ = boot_id_;
+  Index commit_;            // the newest of all saves
+  Index witnessed_commit_;  // the one that the witness has
 
   SegmentFiles segment_files_;
 };

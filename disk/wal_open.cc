@@ -114,6 +114,8 @@ Status Wal::NoteFindings(const LogContents& found) {
   witness.index = found.next.last_index;
   witness.term = found.next.last_term;
   witness.commit = commit_;
+  if (before.boot_id != 0) written_in_boot_ = before.boot_id;
+  witness.boot_id = written_in_boot_;
   if (Status s = vote_->WriteWitness(witness); !s.ok()) return s;
   return vote_->Sync();
 }
@@ -182,7 +184,7 @@ void Wal::Report(LogContents found, Recovered* out) {
   out->shorter_than_witness = owed_.owed;
   out->witness_index = owed_.owed ? owed_.owed_index : last_index_;
   out->witness_term = owed_.owed ? owed_.owed_term : last_term_;
-  out->had_torn_tail = found.had_torn_tail;
+  out->has_rebooted = written_in_boot_ != boot_id_;
   out->commit = commit_;
   out->note = std::move(found.note);
 }

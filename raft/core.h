@@ -60,8 +60,8 @@
 #include "raft/messages.h"
 #include "raft/progress.h"
 #include "raft/quorum.h"
-#include "raft/torn_tail.h"
 #include "raft/types.h"
+#include "raft/uncertain_tail.h"
 
 namespace kvorum::raft {
 
@@ -101,7 +101,7 @@ struct Restart {
   Index vote_barrier;
   // Entries up to here were committed, and clients may have been told so (Save::commit).
   Index committed;
-  bool had_torn_tail = false;
+  bool has_rebooted = false;  // see raft/uncertain_tail.h
 
   [[nodiscard]] Index last_index() const {
     return std::max(base_index, evicted.last) + entries.size();
@@ -557,7 +557,7 @@ class Core {
   Micros former_promise_until_;  // the end of any promise from before the start
   Micros promise_until_;         // no vote before this time, whatever the role
   Micros abstains_until_ = 0;    // it starts no election by itself before this time
-  TornTail torn_tail_;
+  UncertainTail uncertain_tail_;
   size_t uncommitted_bytes_ = 0;
   BatchNumber last_batch_;
   ReadId last_read_;

@@ -177,8 +177,8 @@ void Core::CheckVotes() {
   if (IsQuorum(configuration(), candidate.granted)) {
     if (!candidate.pre) {
       BecomeLeader();
-    } else if (torn_tail_.MaySupport({log_.last_term(), log_.last_index()}, configuration(),
-                                     now_)) {
+    } else if (uncertain_tail_.MaySupport({log_.last_term(), log_.last_index()}, configuration(),
+                                          now_)) {
       StartElection(Campaign::kVote, candidate.evidence_until);
     }
   } else if (IsBlocked(configuration(), candidate.refused) && now_ >= candidate.evidence_until) {
@@ -207,10 +207,10 @@ void Core::OnPreVote(NodeId from, const PreVote& m) {
   // A leader that asks for the next term has stopped leading. If it restarted before a reconnect
   // was refused, this is the only evidence.
   if (m.term > hard_state_.term && from == leader()) PeerUnreachable(from);
-  torn_tail_.NoteLog(from, {m.last_term, m.last_index}, now_);
+  uncertain_tail_.NoteLog(from, {m.last_term, m.last_index}, now_);
   const bool grant = m.term > hard_state_.term && log_.IsUpToDate(m.last_index, m.last_term) &&
                      now_ >= promise_until_ && !LeaderSeemsAlive() && MayVote() &&
-                     torn_tail_.MaySupport({m.last_term, m.last_index}, configuration(), now_);
+                     uncertain_tail_.MaySupport({m.last_term, m.last_index}, configuration(), now_);
   // Peers take term 0 for a malformed message, and close the link.
   if (!grant && hard_state_.term == Term()) return;
   SendNow(from, PreVoteReply{grant ? m.term : hard_state_.term, grant});
@@ -247,7 +247,7 @@ void Core::OnVote(NodeId from, const Vote& m) {
                     (candidate != nullptr && candidate->pre);
   const bool grant = m.term == hard_state_.term && free && idle && (m.transfer || !bound) &&
                      log_.IsUpToDate(m.last_index, m.last_term) && MayVote() &&
-                     torn_tail_.MaySupport({m.last_term, m.last_index}, configuration(), now_);
+                     uncertain_tail_.MaySupport({m.last_term, m.last_index}, configuration(), now_);
   if (grant) {
     SetHardState(m.term, from);
     BecomeFollower(m.term, NodeId());
@@ -264,7 +264,7 @@ void Core::OnVoteReply(NodeId from, Term term, bool granted, bool pre) {
   if (candidate == nullptr || candidate->pre != pre || candidate->yields) return;
   if (granted && term != hard_state_.term + (pre ? 1 : 0)) return;  // for an older campaign
   if (!granted && term < hard_state_.term && !pre) return;
-  if (granted) torn_tail_.NoteLog(from, {log_.last_term(), log_.last_index()}, now_);
+  if (granted) uncertain_tail_.NoteLog(from, {log_.last_term(), log_.last_index()}, now_);
   AddOnce(granted ? candidate->granted : candidate->refused, from);
   CheckVotes();
 }
@@ -316,7 +316,8 @@ bool Core::HeardFromLeader(NodeId from, Term term) {
   }
   if (follower->leader != from) return false;
   // Before its first commit, a leader may not know of all committed entries.
-  if (torn_tail_.Matters(now_) && MatchesLeader() && log_.TermAt(commit_) == term) torn_tail_ = {};
+  if (uncertain_tail_.Matters(now_) && MatchesLeader() && log_.TermAt(commit_) == term)
+    uncertain_tail_ = {};
   follower->heard_at = now_;
   follower->leader_lost = false;
   LeaderLives(*follower);

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "raft/limits.h"
 #include "server/config/cluster_nodes.h"
 #include "server/config/version.h"
 #include "server/status_page.h"
@@ -43,6 +44,9 @@ void Welcome(const Config& config, const Booted& booted) {
     spdlog::info("configuration from {}",
                  std::filesystem::absolute(config.config_file).lexically_normal().string());
   if (!booted.note.empty()) spdlog::warn("recovery: {}", booted.note);
+  if (booted.restart.has_rebooted)
+    spdlog::info("the machine has restarted: an election waits up to {} s for missing voters",
+                 raft::kUncertainTailUs / 1'000'000);
   if (config.tls_cluster && config.peer_tls == PeerTls::kPrefer)
     spdlog::info("tls-cluster still accepts older releases without TLS; peer-tls require does not");
   spdlog::info("state at index {}, log to index {}, term {}", booted.machine->applied().value(),

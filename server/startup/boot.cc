@@ -69,7 +69,7 @@ Status Place(disk::Recovered recovered, const raft::SnapshotMeta& snapshot, uint
              disk::Wal& wal, raft::Restart* restart) {
   restart->hard_state = recovered.hard_state;
   restart->committed = recovered.commit;
-  restart->had_torn_tail = recovered.had_torn_tail;
+  restart->has_rebooted = recovered.has_rebooted;
   restart->snapshot = snapshot;
   if (recovered.IsReplacedBy(snapshot)) {
     restart->base_index = snapshot.index;

@@ -379,6 +379,7 @@ void MemoryFiles::SettleNames(Directory& dir, Rng& rng, CrashMode mode) {
 void MemoryFiles::Crash(Rng& rng, CrashMode mode) {
   Resume();
   if (mode == CrashMode::kProcess) return;
+  ++boot_id_;
   for (auto& [path, dir] : dirs_) {
     // Files without a name may come back, so they are among the unsynced changes.
     std::set<InodeRef> inodes;

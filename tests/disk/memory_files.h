@@ -67,8 +67,10 @@ class MemoryFiles final : public Files {
   Result<bool> Exists(const std::string& path) override;
   Result<uint64_t> FreeBytes(const std::string& dir) override;
   [[nodiscard]] uint64_t SectorBytes() const override { return sector_bytes_; }
+  [[nodiscard]] uint64_t BootId() const override { return boot_id_; }
   Result<std::unique_ptr<Lock>> LockFile(const std::string& path) override;
 
+  void SetBootId(uint64_t id) { boot_id_ = id; }
   // The unit that a power loss keeps, drops or garbles.
   void SetSectorBytes(uint64_t bytes) { sector_bytes_ = bytes; }
   void Crash(Rng& rng, CrashMode mode);
@@ -131,6 +133,7 @@ class MemoryFiles final : public Files {
   std::vector<std::weak_ptr<MemoryFile*>> open_;  // a removed file takes room until it is closed
   std::vector<Fault> faults_;
   ReadFault read_fault_ = ReadFault::kNone;
+  uint64_t boot_id_ = 1;
   uint64_t sector_bytes_ = 512;
   uint64_t changes_ = 0;
   uint64_t stop_at_ = UINT64_MAX;

@@ -34,6 +34,12 @@ struct FilesTest : testing::TestWithParam<bool> {
   std::unique_ptr<Files> files;
 };
 
+TEST_P(FilesTest, KnowsTheBootOfItsMachine) {
+  const uint64_t id = files->BootId();
+  EXPECT_NE(id, 0U);
+  EXPECT_EQ(files->BootId(), id);
+}
+
 TEST_P(FilesTest, WritesReadsAndNames) {
   ASSERT_TRUE(files->MakeDir("a/b").ok());
   ASSERT_TRUE(files->MakeDir("a/b").ok());

@@ -90,6 +90,22 @@ TEST(Rot, Scenario69LastBatchOwesWhatItLostUntilItCaughtUp) {
   EXPECT_EQ(log.recovered.last_index, Index(15));
 }
 
+TEST(Rot, ARebootIsReportedUntilTheLogIsWrittenAgain) {
+  TestLog log;
+  ASSERT_NO_FATAL_FAILURE(FillLog(log));
+  Rng rng(1);
+  const auto reports_after = [&](CrashMode mode) {
+    log.files.Crash(rng, mode);
+    EXPECT_TRUE(log.Open().ok());
+    return log.recovered.has_rebooted;
+  };
+  EXPECT_FALSE(reports_after(CrashMode::kProcess));
+  EXPECT_TRUE(reports_after(CrashMode::kDropUnsynced));
+  EXPECT_TRUE(reports_after(CrashMode::kProcess));
+  ASSERT_TRUE(log.Write({SaveOf({MakeEntry(10, 2, "ten")})}).ok());
+  EXPECT_FALSE(reports_after(CrashMode::kProcess));
+}
+
 // Only a leader can know this: a whole old disk is consistent with itself.
 TEST(Rot, Scenario83WhatAnotherSaysIsOwedIsOwedInLaterLives) {
   TestLog log;

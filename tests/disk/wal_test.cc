@@ -353,6 +353,7 @@ uint64_t Fingerprint(std::string_view bytes) {
 // Persisted numbers are append-only: every later release must be able to read these bytes.
 TEST(Wal, GoldenFormat) {
   TestLog log;
+  log.files.SetBootId(0);  // as in releases up to 0.6.0
   ASSERT_TRUE(log.Open().ok());
   raft::Save save = VoteFor(3, 2);
   save.reset_to = MetaAt(10, 2);
@@ -363,6 +364,13 @@ TEST(Wal, GoldenFormat) {
   EXPECT_EQ(Fingerprint(segment.substr(0, kSegmentHeaderBytes)), 11441067209366978696u);
   EXPECT_EQ(Fingerprint(segment.substr(kSegmentHeaderBytes, 512)), 4748783393791515646u);
   EXPECT_EQ(Fingerprint(vote), 5152440927631209570u);
+}
+
+TEST(Wal, TheBootIdFollowsTheOlderFieldsOfTheWitness) {
+  TestLog log;
+  log.files.SetBootId(0x3837363534333231);
+  ASSERT_TRUE(log.Open().ok());
+  EXPECT_EQ(log.files.Contents(log.VotePath()).find("12345678"), 2 * kBlockBytes + 93);
 }
 
 // Version 1 had lists of voters only. Its files can still be read.

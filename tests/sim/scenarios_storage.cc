@@ -255,11 +255,21 @@ void CorruptTailLooksTorn(Lab& lab) {  // 72
   lab.world().watcher().Damaged(victim);
   SimNode& node = lab.node(victim);
   const std::string path = NewestSegment(node);
-  node.files().Corrupt(path, node.files().Contents(path).rfind(value));
+  const size_t at = node.files().Contents(path).rfind(value);
+  if (lab.rng.OneIn(1, 2)) {
+    node.files().Corrupt(path, at);
+  } else {
+    ZeroFrom(node, path, at / 512 * 512);
+  }
   lab.network().Heal();
   lab.Start(victim);
   lab.Start(behind);
-  lab.Run(lab.Random(0, 3'000'000));
+  if (lab.rng.OneIn(1, 2)) {
+    lab.Run(lab.ET(3));
+    lab.Kill(victim);
+    lab.Start(victim);
+  }
+  lab.Run(lab.Random(0, 2'000'000));
   lab.Start(leader);
   lab.WaitForLeader(lab.ET(12));
   lab.Expect(lab.Ask(victim, {"GET", "probe"}).ends_with(value + "\r\n"), "the write is kept");

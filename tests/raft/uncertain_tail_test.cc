@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Node 1 has cut a torn write after entry 1. It may have acknowledged more.
+// Node 1 has only entry 1 after a power loss. It may have acknowledged more.
 #include <gtest/gtest.h>
 
 #include "raft/core.h"
@@ -9,16 +9,16 @@
 namespace kvorum::raft {
 namespace {
 
-class AfterATornWrite : public ::testing::Test {
+class AfterAReboot : public ::testing::Test {
  protected:
   void Start(Configuration members = {NodeId(1), NodeId(2), NodeId(3)}) {
     Restart restart;
     restart.hard_state.term = Term(1);
     restart.entries.push_back({Term(1), Index(1), EntryType::kNoop, Payload()});
-    restart.had_torn_tail = true;
+    restart.has_rebooted = true;
     core_ = std::make_unique<Core>(Options{.id = NodeId(1), .bootstrap = std::move(members)},
                                    std::move(restart), 0);
-    Pass(kTornTailUs / 4);
+    Pass(kUncertainTailUs / 4);
   }
   void Pass(Micros us) {
     for (const Micros until = now_ + us; now_ < until; now_ += 1'000) {
@@ -43,20 +43,20 @@ class AfterATornWrite : public ::testing::Test {
   Micros now_ = 0;
 };
 
-TEST_F(AfterATornWrite, AMemberSupportsOnlyTheBestLog) {
+TEST_F(AfterAReboot, AMemberSupportsOnlyTheBestLog) {
   Start();
   EXPECT_FALSE(GrantsPreVote(2, 2));
   EXPECT_TRUE(GrantsPreVote(3, 3));
   EXPECT_FALSE(GrantsPreVote(2, 2));
 }
 
-TEST_F(AfterATornWrite, AMemberRefusesAVoteWithoutAPreVoteToo) {
+TEST_F(AfterAReboot, AMemberRefusesAVoteWithoutAPreVoteToo) {
   Start();
   core().Step(NodeId(2), Vote{Term(2), Index(1), Term(1), false});
   EXPECT_EQ(Take().save.hard_state, (HardState{Term(2), NodeId()}));
 }
 
-TEST_F(AfterATornWrite, ACandidateNeedsOneMorePreVote) {
+TEST_F(AfterAReboot, ACandidateNeedsOneMorePreVote) {
   Start();
   core().Step(NodeId(2), PreVoteReply{Term(2), true});
   EXPECT_EQ(core().term(), Term(1));
@@ -64,31 +64,31 @@ TEST_F(AfterATornWrite, ACandidateNeedsOneMorePreVote) {
   EXPECT_EQ(core().term(), Term(2));
 }
 
-TEST_F(AfterATornWrite, FiveVotersDoNotWaitForTheFifth) {
+TEST_F(AfterAReboot, FiveVotersDoNotWaitForTheFifth) {
   Start({NodeId(1), NodeId(2), NodeId(3), NodeId(4), NodeId(5)});
   EXPECT_FALSE(GrantsPreVote(2, 1));
   EXPECT_FALSE(GrantsPreVote(3, 1));
   EXPECT_TRUE(GrantsPreVote(4, 1));
 }
 
-TEST_F(AfterATornWrite, AMemberDoesNotWaitForEver) {
+TEST_F(AfterAReboot, AMemberDoesNotWaitForEver) {
   Start();
   EXPECT_FALSE(GrantsPreVote(2, 1));
-  Pass(kTornTailUs);
+  Pass(kUncertainTailUs);
   EXPECT_TRUE(GrantsPreVote(2, 1));
 }
 
-TEST_F(AfterATornWrite, AMemberThatHasCaughtUpDelaysNoFailover) {
+TEST_F(AfterAReboot, AMemberThatHasCaughtUpDelaysNoFailover) {
   Start();
   core().Step(
       NodeId(3),
       Append{.term = Term(1), .prev_index = Index(1), .prev_term = Term(1), .commit = Index(1)});
   core().Step(NodeId(3), Heartbeat{Term(1), Index(1), Round(1)});
-  Pass(kTornTailUs / 4);
+  Pass(kUncertainTailUs / 4);
   EXPECT_TRUE(GrantsPreVote(2, 1));
 }
 
-TEST_F(AfterATornWrite, ASoleVoterLeadsAtOnce) {
+TEST_F(AfterAReboot, ASoleVoterLeadsAtOnce) {
   Start({NodeId(1)});
   EXPECT_TRUE(core().IsLeader());
 }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A torn write at the end of the log looks like a synced one that the power loss has corrupted. So
-// a member that has cut one off may lack entries that it acknowledged, and its own log cannot judge
-// a candidate's. It supports only the best log that it has seen, once it has seen one of every
+// If a power loss corrupts the last synced writes, they look like writes that were never finished.
+// So after a reboot, a member may lack entries that it acknowledged, and its own log cannot judge a
+// candidate's. It supports only the best log that it has seen, once it has seen one of every
 // majority. Another voter may never return, so this rule ends after a while.
 #pragma once
 
@@ -15,12 +15,12 @@
 
 namespace kvorum::raft {
 
-class TornTail {
+class UncertainTail {
  public:
   using LogEnd = std::pair<Term, Index>;
 
-  TornTail() = default;  // the log is whole
-  explicit TornTail(Micros found_at);
+  UncertainTail() = default;  // the log is whole
+  explicit UncertainTail(Micros started_at);
 
   // The peer's log is at most as good as one with this end.
   void NoteLog(NodeId peer, LogEnd end, Micros now);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "raft/torn_tail.h"
+#include "raft/uncertain_tail.h"
 
 #include <algorithm>
 
@@ -8,15 +8,15 @@
 
 namespace kvorum::raft {
 
-TornTail::TornTail(Micros found_at) : until_(found_at + kTornTailUs) {}
+UncertainTail::UncertainTail(Micros started_at) : until_(started_at + kUncertainTailUs) {}
 
-void TornTail::NoteLog(NodeId peer, LogEnd end, Micros now) {
+void UncertainTail::NoteLog(NodeId peer, LogEnd end, Micros now) {
   if (!Matters(now)) return;
   if (std::ranges::find(seen_, peer) == seen_.end()) seen_.push_back(peer);
   best_ = std::max(best_, end);
 }
 
-bool TornTail::MaySupport(LogEnd candidate, const Configuration& members, Micros now) const {
+bool UncertainTail::MaySupport(LogEnd candidate, const Configuration& members, Micros now) const {
   return !Matters(now) || (IsBlocked(members, seen_) && candidate >= best_);
 }
 
