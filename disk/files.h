@@ -96,7 +96,7 @@ class Files {
   virtual Result<uint64_t> FreeBytes(const std::string& dir) = 0;
   // How many bytes around an unsynced write a power loss may damage. It divides kBlockBytes.
   [[nodiscard]] virtual uint64_t SectorBytes() const = 0;
-  // It changes whenever the machine restarts, and so may have lost unsynced writes. 0: unknown.
+  // Each restart of the machine changes this id, and may lose unsynced writes. 0: unknown.
   [[nodiscard]] virtual uint64_t BootId() const = 0;
   // Runs two jobs that share nothing but these files, and returns when both have ended. If threads
   // may share the files, `beside` gets one of its own.
