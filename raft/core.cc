@@ -54,7 +54,8 @@ Core::Core(const Options& options, Restart restart, Micros now)
   KV_CHECK(log_.last_term() <= hard_state_.term);
   uncommitted_bytes_ = log_.BytesAfter(commit_);
   const bool is_alone = configuration().IsSoleVoter(options_.id);
-  if (restart.has_rebooted && !is_alone) uncertain_tail_ = UncertainTail(now);
+  if (restart.has_rebooted && !is_alone)
+    uncertain_tail_ = UncertainTail(now + kUncertainTailTimeouts * timeout_us_);
   if (!is_alone || !MayCampaign()) return;
   // A sole voter that once had peers may have promised one of them a lease. It leads only when that
   // promise has run out.

@@ -50,9 +50,9 @@ inline constexpr uint64_t kMostIndexesAhead = uint64_t{1} << 48;
 // The commit index is written down at least this often.
 inline constexpr Micros kSaveCommitEveryUs = 1'000'000;
 
-// After a reboot, a member waits at most so long for the other voters (raft/uncertain_tail.h).
-// Requests that wait for a leader meanwhile must not run into the default election-park-timeout.
-inline constexpr Micros kUncertainTailUs = 3'000'000;
+// After a reboot, a member waits at most so many election timeouts for the other voters
+// (raft/uncertain_tail.h). A voter that runs asks for votes twice in that time.
+inline constexpr Micros kUncertainTailTimeouts = 5;
 
 static_assert(kMaxAppendBytes <= kMaxInflightBytes);
 static_assert(kMaxInflightBytes <= kMaxUncommittedBytes);

@@ -3,12 +3,9 @@
 
 #include <algorithm>
 
-#include "raft/limits.h"
 #include "raft/quorum.h"
 
 namespace kvorum::raft {
-
-UncertainTail::UncertainTail(Micros started_at) : until_(started_at + kUncertainTailUs) {}
 
 void UncertainTail::NoteLog(NodeId peer, LogEnd end, Micros now) {
   if (!Matters(now)) return;

@@ -20,7 +20,7 @@ class UncertainTail {
   using LogEnd = std::pair<Term, Index>;
 
   UncertainTail() = default;  // the log is whole
-  explicit UncertainTail(Micros started_at);
+  explicit UncertainTail(Micros until) : until_(until) {}
 
   // The peer's log is at most as good as one with this end.
   void NoteLog(NodeId peer, LogEnd end, Micros now);

@@ -9,6 +9,8 @@
 namespace kvorum::raft {
 namespace {
 
+constexpr Micros kTimeoutUs = 1'000'000;
+
 class AfterAReboot : public ::testing::Test {
  protected:
   void Start(Configuration members = {NodeId(1), NodeId(2), NodeId(3)}) {
@@ -16,9 +18,11 @@ class AfterAReboot : public ::testing::Test {
     restart.hard_state.term = Term(1);
     restart.entries.push_back({Term(1), Index(1), EntryType::kNoop, Payload()});
     restart.has_rebooted = true;
-    core_ = std::make_unique<Core>(Options{.id = NodeId(1), .bootstrap = std::move(members)},
-                                   std::move(restart), 0);
-    Pass(kUncertainTailUs / 4);
+    core_ = std::make_unique<Core>(
+        Options{
+            .id = NodeId(1), .bootstrap = std::move(members), .election_timeout_us = kTimeoutUs},
+        std::move(restart), 0);
+    Pass(2 * kTimeoutUs);
   }
   void Pass(Micros us) {
     for (const Micros until = now_ + us; now_ < until; now_ += 1'000) {
@@ -74,7 +78,7 @@ TEST_F(AfterAReboot, FiveVotersDoNotWaitForTheFifth) {
 TEST_F(AfterAReboot, AMemberDoesNotWaitForEver) {
   Start();
   EXPECT_FALSE(GrantsPreVote(2, 1));
-  Pass(kUncertainTailUs);
+  Pass(kUncertainTailTimeouts * kTimeoutUs);
   EXPECT_TRUE(GrantsPreVote(2, 1));
 }
 
@@ -84,7 +88,7 @@ TEST_F(AfterAReboot, AMemberThatHasCaughtUpDelaysNoFailover) {
       NodeId(3),
       Append{.term = Term(1), .prev_index = Index(1), .prev_term = Term(1), .commit = Index(1)});
   core().Step(NodeId(3), Heartbeat{Term(1), Index(1), Round(1)});
-  Pass(kUncertainTailUs / 4);
+  Pass(2 * kTimeoutUs);
   EXPECT_TRUE(GrantsPreVote(2, 1));
 }
 

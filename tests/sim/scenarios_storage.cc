@@ -269,7 +269,7 @@ void CorruptTailLooksTorn(Lab& lab) {  // 72
     lab.Kill(victim);
     lab.Start(victim);
   }
-  lab.Run(lab.Random(0, 2'000'000));
+  lab.Run(lab.Random(0, lab.ET(2)));
   lab.Start(leader);
   lab.WaitForLeader(lab.ET(12));
   lab.Expect(lab.Ask(victim, {"GET", "probe"}).ends_with(value + "\r\n"), "the write is kept");
