@@ -13,7 +13,8 @@ import sys
 import tempfile
 import unittest
 
-from kvorum_cluster import Cluster
+from kvorum_cluster import Cluster, wait_until
+from kvorum_groups import fields_of
 from membership_test import Growing
 
 SERVER = TOOL = None
@@ -81,7 +82,11 @@ class Restore(unittest.TestCase):
         with Cluster(SERVER) as cluster:
             cluster.wait_for_leader()
             fill(cluster)
-            leader = cluster.leader()
+            leader = cluster.wait_for_leader()
+            # The two followers are a majority, so a write can be acknowledged before the leader's disk has it.
+            with cluster.client(leader) as client:
+                committed = fields_of(client("RAFT", "INFO"))["commit_index"]
+                wait_until(lambda: fields_of(client("RAFT", "INFO"))["durable_index"] >= committed, "the leader's disk")
             cluster.kill_all()
             shutil.copytree(cluster.nodes[leader].dir, left)
         return left
