@@ -367,7 +367,6 @@ Result<uint64_t> PosixFiles::FreeBytes(const std::string& dir) {
   return std::min(free, limit - std::min(limit, AllocatedBelow(root_)));
 }
 
-// The job is deferred only if the process can start no more threads.
 uint64_t PosixFiles::BootId() const {
   std::string uuid;
   std::ifstream("/proc/sys/kernel/random/boot_id") >> uuid;
@@ -376,6 +375,7 @@ uint64_t PosixFiles::BootId() const {
   return ParseHex16(std::string_view(uuid).substr(0, 16), &id) ? id : 0;
 }
 
+// The job is deferred only if the process can start no more threads.
 void PosixFiles::RunBoth(const std::function<void()>& beside, const std::function<void()>& here) {
   Thread thread;
   const bool started = thread.Start("kvorum-disk", beside).ok();
