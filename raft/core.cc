@@ -53,10 +53,13 @@ Core::Core(const Options& options, Restart restart, Micros now)
   KV_CHECK(commit_ <= log_.last_index());
   KV_CHECK(log_.last_term() <= hard_state_.term);
   uncommitted_bytes_ = log_.BytesAfter(commit_);
-  const bool is_alone = configuration().IsSoleVoter(options_.id);
-  if (restart.has_rebooted && !is_alone)
-    uncertain_tail_ = UncertainTail(now + kUncertainTailTimeouts * timeout_us_);
-  if (!is_alone || !MayCampaign()) return;
+  if (restart.has_rebooted) {
+    // A voter shows its log when it first asks for votes.
+    const Micros first_campaign_us = std::max(2 * timeout_us_, former_promise_until_ - now);
+    uncertain_tail_ =
+        UncertainTail(options_.id, now, kLateVoterTimeouts * timeout_us_ + first_campaign_us);
+  }
+  if (!configuration().IsSoleVoter(options_.id) || !MayCampaign()) return;
   // A sole voter that once had peers may have promised one of them a lease. It leads only when that
   // promise has run out.
   if (configuration().removed_up_to == NodeId() && configuration().learners.empty()) {

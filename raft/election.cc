@@ -193,6 +193,7 @@ void Core::BecomeLeader() {
   leader.heartbeat_at = now_ + options_.heartbeat_us;
   leader.round_wanted = true;
   role_ = std::move(leader);
+  uncertain_tail_ = {};
   uncommitted_bytes_ = log_.BytesAfter(commit_);
   stats_.elections_won.Add();
   stats_.leader_changes.Add();

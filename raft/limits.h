@@ -50,9 +50,9 @@ inline constexpr uint64_t kMostIndexesAhead = uint64_t{1} << 48;
 // The commit index is written down at least this often.
 inline constexpr Micros kSaveCommitEveryUs = 1'000'000;
 
-// After a reboot, a member waits at most so many election timeouts for the other voters
-// (raft/uncertain_tail.h). A voter that runs asks for votes twice in that time.
-inline constexpr Micros kUncertainTailTimeouts = 5;
+// After a reboot, a member waits for voters that start up to so many election timeouts later
+// (raft/uncertain_tail.h).
+inline constexpr Micros kLateVoterTimeouts = 3;
 
 static_assert(kMaxAppendBytes <= kMaxInflightBytes);
 static_assert(kMaxInflightBytes <= kMaxUncommittedBytes);

@@ -2,8 +2,9 @@
 //
 // If a power loss corrupts the last synced writes, they look like writes that were never finished.
 // So after a reboot, a member may lack entries that it acknowledged, and its own log cannot judge a
-// candidate's. It supports only the best log that it has seen, once it has seen one of every
-// majority. Another voter may never return, so this rule ends after a while.
+// candidate's. It waits to see the logs of all other voters, since some may have the same damage,
+// and supports only the best. A voter may never return, so the wait is limited. The best log then
+// has as long again to win, because its member may have begun to wait later.
 #pragma once
 
 #include <utility>
@@ -20,7 +21,8 @@ class UncertainTail {
   using LogEnd = std::pair<Term, Index>;
 
   UncertainTail() = default;  // the log is whole
-  explicit UncertainTail(Micros until) : until_(until) {}
+  UncertainTail(NodeId self, Micros now, Micros wait_us)
+      : waits_until_(now + wait_us), until_(waits_until_ + wait_us), seen_{self} {}
 
   // The peer's log is at most as good as one with this end.
   void NoteLog(NodeId peer, LogEnd end, Micros now);
@@ -28,6 +30,9 @@ class UncertainTail {
   [[nodiscard]] bool Matters(Micros now) const { return now < until_; }
 
  private:
+  [[nodiscard]] bool HasSeen(NodeId peer) const;
+
+  Micros waits_until_ = 0;
   Micros until_ = 0;
   std::vector<NodeId> seen_;
   LogEnd best_;

@@ -7,7 +7,6 @@
 #include <algorithm>
 #include <filesystem>
 
-#include "raft/limits.h"
 #include "server/config/cluster_nodes.h"
 #include "server/config/version.h"
 #include "server/status_page.h"
@@ -45,8 +44,7 @@ void Welcome(const Config& config, const Booted& booted) {
                  std::filesystem::absolute(config.config_file).lexically_normal().string());
   if (!booted.note.empty()) spdlog::warn("recovery: {}", booted.note);
   if (booted.restart.has_rebooted)
-    spdlog::info("the machine has restarted: an election waits up to {} ms for missing voters",
-                 raft::kUncertainTailTimeouts * config.election_timeout_ms);
+    spdlog::info("the machine has restarted: if a voter is missing, an election takes longer");
   if (config.tls_cluster && config.peer_tls == PeerTls::kPrefer)
     spdlog::info("tls-cluster still accepts older releases without TLS; peer-tls require does not");
   spdlog::info("state at index {}, log to index {}, term {}", booted.machine->applied().value(),

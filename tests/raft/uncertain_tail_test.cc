@@ -4,7 +4,6 @@
 #include <gtest/gtest.h>
 
 #include "raft/core.h"
-#include "raft/limits.h"
 
 namespace kvorum::raft {
 namespace {
@@ -13,15 +12,16 @@ constexpr Micros kTimeoutUs = 1'000'000;
 
 class AfterAReboot : public ::testing::Test {
  protected:
-  void Start(Configuration members = {NodeId(1), NodeId(2), NodeId(3)}) {
+  void Start(Configuration members = {NodeId(1), NodeId(2), NodeId(3)}, Micros lease_most_us = 0) {
     Restart restart;
     restart.hard_state.term = Term(1);
     restart.entries.push_back({Term(1), Index(1), EntryType::kNoop, Payload()});
     restart.has_rebooted = true;
-    core_ = std::make_unique<Core>(
-        Options{
-            .id = NodeId(1), .bootstrap = std::move(members), .election_timeout_us = kTimeoutUs},
-        std::move(restart), 0);
+    Options options{
+        .id = NodeId(1), .bootstrap = std::move(members), .election_timeout_us = kTimeoutUs};
+    options.lease_most_us = lease_most_us;
+    options.clock_drift_percent = 0;
+    core_ = std::make_unique<Core>(options, std::move(restart), 0);
     Pass(2 * kTimeoutUs);
   }
   void Pass(Micros us) {
@@ -68,17 +68,36 @@ TEST_F(AfterAReboot, ACandidateNeedsOneMorePreVote) {
   EXPECT_EQ(core().term(), Term(2));
 }
 
-TEST_F(AfterAReboot, FiveVotersDoNotWaitForTheFifth) {
+TEST_F(AfterAReboot, TheFifthVoterMayHaveTheOnlyIntactCopy) {
   Start({NodeId(1), NodeId(2), NodeId(3), NodeId(4), NodeId(5)});
   EXPECT_FALSE(GrantsPreVote(2, 1));
   EXPECT_FALSE(GrantsPreVote(3, 1));
-  EXPECT_TRUE(GrantsPreVote(4, 1));
+  EXPECT_FALSE(GrantsPreVote(4, 1));
+  EXPECT_TRUE(GrantsPreVote(5, 2));
+}
+
+TEST_F(AfterAReboot, TheBestLogHasTimeToWinAfterTheWait) {
+  Start({NodeId(1), NodeId(2), NodeId(3), NodeId(4), NodeId(5)});
+  EXPECT_FALSE(GrantsPreVote(2, 2));
+  Pass(4 * kTimeoutUs);
+  EXPECT_FALSE(GrantsPreVote(3, 1));
+  EXPECT_TRUE(GrantsPreVote(2, 2));
+  Pass(5 * kTimeoutUs);
+  EXPECT_TRUE(GrantsPreVote(3, 1));
+}
+
+TEST_F(AfterAReboot, TheWaitOutlastsALongLeasePromise) {
+  Start({NodeId(1), NodeId(2), NodeId(3)}, 6 * kTimeoutUs);
+  Pass(6 * kTimeoutUs);
+  EXPECT_FALSE(GrantsPreVote(2, 1));
+  Pass(2 * kTimeoutUs);
+  EXPECT_TRUE(GrantsPreVote(2, 1));
 }
 
 TEST_F(AfterAReboot, AMemberDoesNotWaitForEver) {
   Start();
   EXPECT_FALSE(GrantsPreVote(2, 1));
-  Pass(kUncertainTailTimeouts * kTimeoutUs);
+  Pass(4 * kTimeoutUs);
   EXPECT_TRUE(GrantsPreVote(2, 1));
 }
 
