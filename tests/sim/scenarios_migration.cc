@@ -3,6 +3,7 @@
 // Slot migration at the moments that random runs rarely meet, and as standalone clients see it
 // (docs/decisions/0037-slot-migration.md).
 #include <deque>
+#include <optional>
 #include <set>
 
 #include "server/config/cluster_id.h"
@@ -261,32 +262,99 @@ void ExpiryDuringAHandoverIsAnnouncedOnce(Lab& lab) {
              "one event for each key, not " + std::to_string(keys.size()));
 }
 
+// Scripts publish m1 and m2 at the slot's old owner, and m3 at its new one.
+class MovingPublisher {
+ public:
+  explicit MovingPublisher(Lab& lab) : lab_(lab), shards_(lab) {}
+
+  [[nodiscard]] NodeId source() const { return source_; }
+  [[nodiscard]] NodeId target() const { return target_; }
+  NodeId AnyOther() {
+    NodeId id = source_;
+    while (id == source_ || id == target_) id = shards_.AnyNode();
+    return id;
+  }
+  std::vector<NodeId> TargetsFollowers() {
+    std::vector<NodeId> ids = lab_.node(target_).node().member().core().configuration().voters;
+    std::erase(ids, target_);
+    return ids;
+  }
+
+  void BeginWithSubscriberAt(NodeId id) {
+    subscriber_.emplace(lab_, id).Say({"SUBSCRIBE", "news"},
+                                      [this](const std::string& bytes) { heard_ += bytes; });
+    lab_.Run(100'000);
+    Publish(source_, "m1");
+    lab_.Run(100'000);
+  }
+  void PublishAcrossTheMove() {
+    Publish(source_, "m2");
+    shards_.Move(ThreeShards::kLow, ThreeShards::kHigh, kSlotOfB);
+    Publish(target_, "m3");
+    lab_.Run(20'000);
+  }
+  void ExpectInTheEnd(const Talker::Words& expected) {
+    lab_.network().Heal();
+    lab_.Run(500'000);
+    std::vector<std::string> texts = BulksIn(heard_);
+    std::erase_if(texts, [](const std::string& word) { return word.size() != 2; });
+    lab_.Expect(texts == expected, "the messages in order, not: " + heard_);
+  }
+
+ private:
+  void Publish(NodeId at, const std::string& text) {
+    Talker(lab_, at).Ask({"EVAL", std::string(model::kPublishNews), "1", "{b}", text});
+  }
+
+  Lab& lab_;
+  ThreeShards shards_;
+  const NodeId source_ = shards_.Leader(ThreeShards::kLow);
+  const NodeId target_ = shards_.Leader(ThreeShards::kHigh);
+  std::string heard_;
+  std::optional<Talker> subscriber_;
+};
+
 // One subscriber hears the source's leader late.
 void ScriptMessagesKeepTheirOrder(Lab& lab) {
-  ThreeShards shards(lab);
-  const NodeId source = shards.Leader(ThreeShards::kLow);
-  const NodeId target = shards.Leader(ThreeShards::kHigh);
-  NodeId late = source;
-  while (late == source || late == target) late = shards.AnyNode();
-  const auto heard = std::make_shared<std::string>();
-  Talker subscriber(lab, late);
-  subscriber.Say({"SUBSCRIBE", "news"}, [heard](const std::string& bytes) { *heard += bytes; });
-  const auto publish = [&](NodeId at, const std::string& text) {
-    Talker(lab, at).Ask({"EVAL", std::string(model::kPublishNews), "1", "{b}", text});
-  };
-  lab.Run(100'000);
-  publish(source, "m1");
-  lab.Run(100'000);
-  lab.network().Cut(source, late);
-  publish(source, "m2");
-  shards.Move(ThreeShards::kLow, ThreeShards::kHigh, kSlotOfB);
-  publish(target, "m3");
+  MovingPublisher publisher(lab);
+  const NodeId late = publisher.AnyOther();
+  publisher.BeginWithSubscriberAt(late);
+  lab.network().Cut(publisher.source(), late);
+  publisher.PublishAcrossTheMove();
+  publisher.ExpectInTheEnd({"m1", "m2", "m3"});
+}
+
+// At a follower that lags, m2 arrives behind a message that waits for the entry of m3.
+void ScriptMessagesPassAWaitingOne(Lab& lab) {
+  MovingPublisher publisher(lab);
+  const std::vector<NodeId> followers = publisher.TargetsFollowers();
+  const NodeId late = followers[0];
+  publisher.BeginWithSubscriberAt(late);
+  lab.network().Clog(publisher.source(), late);
+  lab.network().Cut(publisher.target(), late);
+  publisher.PublishAcrossTheMove();
+  Talker other(lab, followers[1]);
+  other.Ask({"GET", "{b}"});
+  other.Ask({"PUBLISH", "news", "p1"});
   lab.Run(20'000);
-  lab.network().Heal();
-  lab.Run(500'000);
-  std::vector<std::string> texts = BulksIn(*heard);
-  std::erase_if(texts, [](const std::string& word) { return word.size() != 2; });
-  lab.Expect(texts == Talker::Words{"m1", "m2", "m3"}, "all messages in order, not: " + *heard);
+  lab.network().Open(publisher.source(), late);
+  lab.Run(20'000);
+  publisher.ExpectInTheEnd({"m1", "m2", "m3", "p1"});
+}
+
+// A follower of the target gets the entry of m3 before any copy of m2.
+void OvertakenScriptMessageIsDropped(Lab& lab) {
+  MovingPublisher publisher(lab);
+  const NodeId late = publisher.TargetsFollowers()[0];
+  publisher.BeginWithSubscriberAt(late);
+  lab.network().Clog(publisher.source(), late);
+  lab.Tap([late, target = publisher.target()](NodeId from, NodeId to, const auto& message) {
+    return from != target || to != late || !std::holds_alternative<server::EntryMessage>(message);
+  });
+  publisher.PublishAcrossTheMove();
+  lab.Run(200'000);
+  lab.Untap();
+  publisher.ExpectInTheEnd({"m1", "m3"});
 }
 
 void SetClocks(Lab& lab, NodeId id, UnixMs ahead_ms) {
@@ -358,6 +426,8 @@ constexpr Scenario kScenarios[] = {
     {266, "a target whose clock is ahead gets no slots", ClockAheadFailsTheJob},
     {267, "messages of scripts keep their order when their slot moves",
      ScriptMessagesKeepTheirOrder},
+    {267, "they pass a message that waits for the log", ScriptMessagesPassAWaitingOne},
+    {267, "one that has been overtaken is dropped", OvertakenScriptMessageIsDropped},
     {268, "an answer to an earlier run does not end a handover", OldAnswerEndsNoHandover},
     {269, "the target's leader cannot commit the last piece", TargetLosesItsLastPiece},
     {270, "the source's leader cannot commit its GIVE", SourceLosesItsGive},

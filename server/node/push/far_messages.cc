@@ -104,21 +104,40 @@ void FarMessages::RepeatOnce(Term term) {
   }
 }
 
-// A follower keeps this duty, because its leader may die before the repeats arrive.
-void FarMessages::RepeatAfterAdoption() {
+void FarMessages::FollowAdoption() {
   const store::GroupRecord& own = ownership_.own_shard();
+  if (std::exchange(epoch_, own.epoch) != own.epoch &&
+      std::exchange(slots_, own.slots.size()) < own.slots.size()) {
+    adopted_cuts_[cut_.first] = cut_.second;
+    has_adopted_ = true;
+    awaits_own_message_ = true;
+  }
   if (const auto& arrival = around_.machine().migration().arrival; arrival && arrival->IsReady())
     cut_ = {arrival->header.source, arrival->cut_version};
-  if (std::exchange(epoch_, own.epoch) != own.epoch)
-    has_adopted_ |= std::exchange(slots_, own.slots.size()) < own.slots.size();
+}
+
+bool FarMessages::BeginsAfterAdoption() {
+  if (!std::exchange(awaits_own_message_, false)) return false;
+  PassFormerOwners();
+  return true;
+}
+
+void FarMessages::PassFormerOwners() {
+  for (const auto& [shard, cut] : adopted_cuts_) {
+    Index& passed = passed_[{shard, false}].entry;
+    passed = std::max(passed, cut);
+  }
+}
+
+// A follower keeps this duty, because its leader may die before the repeats arrive.
+void FarMessages::RepeatAfterAdoption() {
   const raft::Core& core = around_.member().core();
   if (!core.IsLeader() || !std::exchange(has_adopted_, false)) return;
   std::set<NodeId> nodes = ownership_.RemoteNodes();
-  for (const auto& [id, address] : own.members) nodes.insert(id);
+  for (const auto& [id, address] : ownership_.own_shard().members) nodes.insert(id);
   nodes.erase(core.id());
   const Recent received = std::exchange(received_, {});
-  Index& of_source = passed_[{cut_.first, false}].entry;
-  of_source = std::max(of_source, cut_.second);
+  PassFormerOwners();
   for (const NodeId id : nodes) {
     for (const auto& [time, one] : received.messages) {
       if (around_.member().log_time() - time <= kRepeatedForMs) Send(id, one);
@@ -130,6 +149,7 @@ void FarMessages::RepeatAfterAdoption() {
 }
 
 void FarMessages::Tend() {
+  FollowAdoption();  // by a snapshot
   if (ownership_.KnowsRemoteNodes()) RepeatAfterAdoption();
   FollowSplit();
   const replica::Member& member = around_.member();

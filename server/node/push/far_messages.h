@@ -8,7 +8,8 @@
 // the entries that it has passed.
 //
 // A shard that has adopted slots could overtake their former owner. So its leader first repeats the
-// recent messages of the other shards in the same way.
+// recent messages of the other shards in the same way. Its followers get the entries on another
+// link, so they drop what has not arrived when they deliver a message of a later entry.
 #pragma once
 
 #include <deque>
@@ -30,6 +31,11 @@ class FarMessages {
 
   // Call it when the leader changes.
   void FollowLeadership();
+  // Call it after each entry.
+  void FollowAdoption();
+  // Call it before a message of this shard's log is delivered. True for the first one after an
+  // adoption, which must follow the former owner's messages that have arrived.
+  [[nodiscard]] bool BeginsAfterAdoption();
   // Call these while the entry `message.seen` is applied.
   void SendMessage(const Published& message);
   void SendEvent(const Published& event);
@@ -56,6 +62,7 @@ class FarMessages {
   [[nodiscard]] bool HasRoom(NodeId to) const;
   void Send(NodeId to, const EntryMessage& message);
   void SendToOtherShards(const EntryMessage& message);
+  void PassFormerOwners();
   void RepeatAfterAdoption();
   void RepeatOnce(Term term);
   void FollowSplit();
@@ -74,7 +81,9 @@ class FarMessages {
   Recent received_;
   // The source of the last arrival, and its entry that has closed the range.
   std::pair<Branch, Index> cut_;
-  bool has_adopted_ = false;  // since this node has last repeated received_
+  std::map<Branch, Index> adopted_cuts_;  // the newest of each former owner
+  bool has_adopted_ = false;              // since this node has last repeated received_
+  bool awaits_own_message_ = false;       // since the last adoption
   uint64_t epoch_ = 0;
   size_t slots_ = store::kSlots;
   Term repeated_in_;

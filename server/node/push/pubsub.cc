@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/node/push/pubsub.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "resp/reply.h"
@@ -79,6 +80,11 @@ size_t PubSub::Publish(Published message) {
 
 void PubSub::PublishOfEntry(Published event) {
   if (Receivers(event.channel, event.shard) > 0) of_entries_.push_back(std::move(event));
+}
+
+void PubSub::PutOlderFirst(Index entry) {
+  std::ranges::stable_partition(messages_,
+                                [entry](const Published& message) { return message.seen < entry; });
 }
 
 uint64_t PubSub::Receivers(std::string_view channel, bool shard) const {

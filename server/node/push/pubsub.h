@@ -58,6 +58,8 @@ class PubSub final : public store::SubscriberView {
   void Forked(Index cut) {
     for (Published& message : messages_) message.seen = std::min(message.seen, cut);
   }
+  // Lets the messages that name an earlier entry pass those that wait for `entry` or a later one.
+  void PutOlderFirst(Index entry);
   // Calls deliver(session, bytes) for all messages that may be delivered at `applied`.
   using Deliver = std::function<void(Session& session, std::string_view bytes)>;
   void Flush(Index applied, const Deliver& deliver);
