@@ -551,6 +551,7 @@ void SimNode::Flush() {
 // Closes the connection after the last bytes.
 void SimNode::HangUp(uint64_t connection) {
   SimProcess::Client& client = process_->clients.at(connection);
+  client.is_closing = true;
   client.reply_due = std::max(client.reply_due, world_.events().now() + 5'000);
   world_.events().At(client.reply_due + 1, [this, life = life_, connection] {
     if (life != life_ || !alive()) return;
@@ -710,6 +711,8 @@ std::string SimNode::Ghosts() const {
             : 0;
     const bool lately = node().now().boot_us - session->last_active < kFarewellUs + in_doubt_us;
     if (!session->hung_up || session->closed() || lately) continue;
+    const auto client = process_->clients.find(reinterpret_cast<uintptr_t>(session->owner));
+    if (client != process_->clients.end() && client->second.is_closing) continue;
     ghosts += " " + Name() + " client " + std::to_string(id);
     if (session->last_command != nullptr) {
       ghosts += " (" + std::string(session->last_command->name) + ")";

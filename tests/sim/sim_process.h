@@ -37,6 +37,7 @@ class SimProcess final : public replica::LogDisk,
     Micros reply_due = 0;
     bool gave_up = false;                // it has closed while all its requests were delayed
     bool closed_without_leader = false;  // in this turn, with no request open
+    bool is_closing = false;             // the node is done with it, and its socket closes soon
   };
 
   SimProcess(SimNode& owner, server::Booted found);
