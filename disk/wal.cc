@@ -75,6 +75,7 @@ Status Wal::AppendInner(std::span<const raft::Save> saves) {
     if (Status s = MakeRoom(record_bytes); !s.ok()) return s;
     // Only after MakeRoom: it syncs earlier batches, not this one.
     BeginBatch(record_bytes);
+    written_in_boot_ = boot_id_;
   }
   for (const raft::Save& save : saves) {
     if (save.hard_state.has_value()) pending_hard_state_ = save.hard_state;
@@ -191,7 +192,6 @@ Status Wal::SyncInner() {
   stats_.syncs.Add();
   dirty_ = false;
   synced_batch_ = batch_;
-  written_in_boot_ = boot_id_;
   if (Status s = WriteWitness(); !s.ok()) return s;
   return drop_pending_ ? DropOldSegments() : Status::Ok();
 }

@@ -90,7 +90,7 @@ TEST(Rot, Scenario69LastBatchOwesWhatItLostUntilItCaughtUp) {
   EXPECT_EQ(log.recovered.last_index, Index(15));
 }
 
-TEST(Rot, ARebootIsReportedUntilTheLogIsWrittenAgain) {
+TEST(Rot, ARebootIsReportedUntilNewEntriesAreWritten) {
   TestLog log;
   ASSERT_NO_FATAL_FAILURE(FillLog(log));
   Rng rng(1);
@@ -101,6 +101,9 @@ TEST(Rot, ARebootIsReportedUntilTheLogIsWrittenAgain) {
   };
   EXPECT_FALSE(reports_after(CrashMode::kProcess));
   EXPECT_TRUE(reports_after(CrashMode::kDropUnsynced));
+  EXPECT_TRUE(reports_after(CrashMode::kProcess));
+  // Recovery compacts too, if a snapshot covers a corrupt record.
+  ASSERT_TRUE(log.wal->Compact(MetaAt(3, 1)).ok());
   EXPECT_TRUE(reports_after(CrashMode::kProcess));
   ASSERT_TRUE(log.Write({SaveOf({MakeEntry(10, 2, "ten")})}).ok());
   EXPECT_FALSE(reports_after(CrashMode::kProcess));
