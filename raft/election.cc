@@ -215,7 +215,24 @@ void Core::OnPreVote(NodeId from, const PreVote& m) {
   // Peers take term 0 for a malformed message, and close the link.
   if (!grant && hard_state_.term == Term()) return;
   SendNow(from, PreVoteReply{grant ? m.term : hard_state_.term, grant});
-  if (grant) YieldTo(from, m);
+  if (grant) return YieldTo(from, m);
+
+  // After a reboot, the sender waits for this better log by the configured timeout, not by one that
+  // has grown (raft/uncertain_tail.h). So ask at once, unless that could spoil an election.
+  const bool awaits_winner = hard_state_.vote != NodeId() && hard_state_.vote != options_.id &&
+                             log_.last_term() < hard_state_.term;
+  if (log_.IsUpToDate(m.last_index, m.last_term) || awaits_winner) return;
+  const auto hurry = [this](Micros& deadline) {
+    if (deadline > now_ + 2 * options_.election_timeout_us) deadline = now_;
+  };
+  if (auto* follower = std::get_if<Follower>(&role_);
+      follower != nullptr && follower->leader == NodeId())
+    hurry(follower->deadline);
+  // A sender that has granted this pre-vote would only yield again, and might never be elected.
+  if (auto* candidate = std::get_if<Candidate>(&role_);
+      candidate != nullptr && candidate->pre && !candidate->yields &&
+      std::ranges::count(candidate->granted, from) == 0)
+    hurry(candidate->deadline);
 }
 
 // Where a round trip is longer than the wait between two ranks, both members would win their

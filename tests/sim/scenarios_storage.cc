@@ -241,17 +241,15 @@ void TailLostAndTheOtherCopyAway(Lab& lab) {  // 72
              "it has caught up");
 }
 
-// The power loss takes the victim's witness too, so its corrupt batch looks torn.
-void CorruptTailLooksTorn(Lab& lab) {  // 72
-  KeepOneSegment(lab);
-  const NodeId leader = lab.Begin();
-  const NodeId victim = lab.Others(leader)[0];
-  const NodeId behind = lab.Others(leader)[1];
+// Only the leader and the victim get a write. A power loss of `powerless` then corrupts it at the
+// victim, and takes the witness too, so that it looks torn. Returns the write's value.
+std::string CorruptTheTail(Lab& lab, NodeId leader, NodeId victim, NodeId behind,
+                           const std::vector<NodeId>& powerless) {
   FillSegment(lab, leader);
   lab.Isolate(behind);
-  const std::string value = "last-" + lab.Unique();
+  std::string value = "last-" + lab.Unique();
   lab.Expect(lab.Ask(leader, {"SET", "probe", value}) == "+OK\r\n", "the write is acknowledged");
-  for (const NodeId id : lab.world().Ids()) lab.Power(id, disk::CrashMode::kDropUnsynced);
+  for (const NodeId id : powerless) lab.Power(id, disk::CrashMode::kDropUnsynced);
   lab.world().watcher().Damaged(victim);
   SimNode& node = lab.node(victim);
   const std::string path = NewestSegment(node);
@@ -262,6 +260,15 @@ void CorruptTailLooksTorn(Lab& lab) {  // 72
     ZeroFrom(node, path, at / 512 * 512);
   }
   lab.network().Heal();
+  return value;
+}
+
+void CorruptTailLooksTorn(Lab& lab) {  // 72
+  KeepOneSegment(lab);
+  const NodeId leader = lab.Begin();
+  const NodeId victim = lab.Others(leader)[0];
+  const NodeId behind = lab.Others(leader)[1];
+  const std::string value = CorruptTheTail(lab, leader, victim, behind, lab.world().Ids());
   lab.Start(victim);
   lab.Start(behind);
   if (lab.rng.OneIn(1, 2)) {
@@ -272,6 +279,26 @@ void CorruptTailLooksTorn(Lab& lab) {  // 72
   lab.Run(lab.Random(0, lab.ET(2)));
   lab.Start(leader);
   lab.WaitForLeader(lab.ET(12));
+  lab.Expect(lab.Ask(victim, {"GET", "probe"}).ends_with(value + "\r\n"), "the write is kept");
+}
+
+// The rebooted nodes begin with the configured election timeout. The survivor's has grown.
+void CorruptTailAndADistantCopy(Lab& lab) {  // 72
+  KeepOneSegment(lab);
+  lab.plan.distance_us = 40'000;
+  lab.plan.election_most = 10;
+  lab.Begin();
+  lab.Run(3'000'000);
+  const NodeId leader = lab.WaitForLeader(lab.ET(40));
+  const NodeId victim = lab.Others(leader)[0];
+  const NodeId behind = lab.Others(leader)[1];
+  const std::string value = CorruptTheTail(lab, leader, victim, behind, {victim, behind});
+  lab.Run(lab.Random(lab.ET(40), lab.ET(60)));
+  lab.Expect(lab.node(leader).node().member().core().election_timeout_us() > lab.ET(4),
+             "the timeout has grown");
+  lab.Start(victim);
+  lab.Start(behind);
+  lab.WaitForLeader(lab.ET(40));
   lab.Expect(lab.Ask(victim, {"GET", "probe"}).ends_with(value + "\r\n"), "the write is kept");
 }
 
@@ -568,6 +595,7 @@ constexpr Scenario kScenarios[] = {
     {72, "a tail lost under a leader that stays", TailLostUnderTheSameLeader},
     {72, "a tail lost while the only other copy is away", TailLostAndTheOtherCopyAway},
     {72, "a corrupt tail that looks torn", CorruptTailLooksTorn},
+    {72, "a corrupt tail whose other copy is far away", CorruptTailAndADistantCopy},
     {73, "misdirected write", MisdirectedWrite},
     {74, "missing segment, left-over files", MissingSegment},
     {75, "fsync fails once and the pages are clean", SyncFailsOnce},
