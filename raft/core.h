@@ -442,6 +442,7 @@ class Core {
   [[nodiscard]] Micros Rank(NodeId leader) const;
   [[nodiscard]] Micros FormerLeaseUs() const;
   void YieldTo(NodeId from, const PreVote& m);
+  void ShowBetterLogTo(NodeId from);
   [[nodiscard]] Micros PromiseUs(Micros lease_us) const;
   // False: this term has another leader that is alive. A disk has forgotten a vote.
   [[nodiscard]] bool HeardFromLeader(NodeId from, Term term);

@@ -215,13 +215,19 @@ void Core::OnPreVote(NodeId from, const PreVote& m) {
   // Peers take term 0 for a malformed message, and close the link.
   if (!grant && hard_state_.term == Term()) return;
   SendNow(from, PreVoteReply{grant ? m.term : hard_state_.term, grant});
-  if (grant) return YieldTo(from, m);
+  if (grant) {
+    YieldTo(from, m);
+  } else if (!log_.IsUpToDate(m.last_index, m.last_term)) {
+    ShowBetterLogTo(from);
+  }
+}
 
-  // After a reboot, the sender waits for this better log by the configured timeout, not by one that
-  // has grown (raft/uncertain_tail.h). So ask at once, unless that could spoil an election.
+// After a reboot, `from` waits for a better log by the configured timeout, not by one that has
+// grown (raft/uncertain_tail.h). So ask for votes at once, unless that could spoil an election.
+void Core::ShowBetterLogTo(NodeId from) {
   const bool awaits_winner = hard_state_.vote != NodeId() && hard_state_.vote != options_.id &&
                              log_.last_term() < hard_state_.term;
-  if (log_.IsUpToDate(m.last_index, m.last_term) || awaits_winner) return;
+  if (awaits_winner) return;
   const auto hurry = [this](Micros& deadline) {
     if (deadline > now_ + 2 * options_.election_timeout_us) deadline = now_;
   };
