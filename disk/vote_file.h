@@ -51,7 +51,7 @@ struct Witness {
   Index owed_index;  // the index that it must reach
   Term owed_term;
   Index commit;          // the newest commit index that this node knew
-  uint64_t boot_id = 0;  // Files::BootId when the log was last written
+  uint64_t boot_id = 0;  // Files::BootId when entries were last appended
 
   friend bool operator==(const Witness&, const Witness&) = default;
 };

@@ -90,7 +90,7 @@ struct Recovered : LogSummary {
   bool shorter_than_witness = false;
   Index witness_index;  // the index that it once reached
   Term witness_term;
-  // The machine has restarted since the log was last written, so the witness may be out of date.
+  // The machine has restarted since entries were last appended, so the witness may be out of date.
   bool has_rebooted = false;
   Index commit;        // raft::Save::commit, the newest that was written down
   bool fresh = false;  // nothing was there: first start
