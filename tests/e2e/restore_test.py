@@ -83,10 +83,11 @@ class Restore(unittest.TestCase):
             cluster.wait_for_leader()
             fill(cluster)
             leader = cluster.wait_for_leader()
-            # The two followers are a majority, so a write can be acknowledged before the leader's disk has it.
+            # Two followers are a majority, so a write can be acknowledged before the leader has synced it.
             with cluster.client(leader) as client:
                 committed = fields_of(client("RAFT", "INFO"))["commit_index"]
-                wait_until(lambda: fields_of(client("RAFT", "INFO"))["durable_index"] >= committed, "the leader's disk")
+                wait_until(lambda: fields_of(client("RAFT", "INFO"))["durable_index"] >= committed,
+                           "the leader's disk")
             cluster.kill_all()
             shutil.copytree(cluster.nodes[leader].dir, left)
         return left
