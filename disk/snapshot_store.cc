@@ -340,7 +340,12 @@ Status SnapshotStore::CheckRoom(uint64_t bytes) {
   unchecked_bytes_ = 0;
   const Result<uint64_t> free = files_.FreeBytes(dir_);
   if (!free.ok()) return free.status();
-  if (free.value() >= leave_free_ + bytes) return Status::Ok();
+  const uint64_t needed = leave_free_ + bytes;
+  if (free.value() >= needed) return Status::Ok();
+  // Nobody may have called TendRoom since the previous snapshot has ended.
+  const Result<Room> room = TendRoom(needed);
+  if (!room.ok()) return room.status();
+  if (room.value().free >= needed) return Status::Ok();
   return {StatusCode::kNoSpace, dir_ + ": a snapshot needs more room than there is"};
 }
 

@@ -452,5 +452,21 @@ TEST(SnapshotStore, IsNotWrittenIntoTheRoomOfTheLog) {
   EXPECT_TRUE(WriteSnapshot(*store, MetaAt(10, 1), ContentOf(1, 400'000)).ok());
 }
 
+TEST(SnapshotStore, TakesTheRoomOfTheFallbackIfTheNewestIsIntact) {
+  for (const bool is_intact : {true, false}) {
+    MemoryFiles files;
+    auto store = MustOpen(files);
+    for (const uint64_t index : {10, 20}) {
+      ASSERT_TRUE(WriteSnapshot(*store, MetaAt(index, 1), ContentOf(index, 900'000)).ok());
+    }
+    if (!is_intact) files.Corrupt(PathOf(MetaAt(20, 1)), 150'000, 1);
+    files.SetCapacity(files.UsedBytes() + 1'000'000);
+    store->LeaveFree(500'000);
+    EXPECT_EQ(WriteSnapshot(*store, MetaAt(30, 1), ContentOf(30, 900'000)).ok(), is_intact);
+    EXPECT_EQ(store->List(), is_intact ? (std::vector{MetaAt(30, 1), MetaAt(20, 1)})
+                                       : (std::vector{MetaAt(20, 1), MetaAt(10, 1)}));
+  }
+}
+
 }  // namespace
 }  // namespace kvorum::disk
