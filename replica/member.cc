@@ -377,6 +377,8 @@ void Member::NoticeSave(const raft::Save& save) {
   for (const raft::Entry& entry : save.entries) bytes += entry.payload.size();
   health_.Saving(save.number, now_.boot_us, bytes);
   disk_room_.Wrote(bytes);
+  // A batch that does not fit into its segment also uses up the rest of that file.
+  disk_room_.Wrote(std::min<uint64_t>(bytes, seams_.disk.stored().segment_bytes()));
   if (save.hard_state && save.hard_state->vote == core_.id()) {
     context_.Tell("campaigns", {{"last_index", core_.log().last_index().value()}});
   } else if (save.hard_state && save.hard_state->vote != NodeId()) {

@@ -88,6 +88,17 @@ TEST_F(FullDisk, ATransferWithoutATargetAvoidsAFullNode) {
   EXPECT_EQ(TermNow(), first_term + 1);
 }
 
+// While the request waits, the node measures its disk as a real one does.
+std::string AwaitReply(OneNode& one, TestClient& client, const std::string& request) {
+  std::string reply = Exchange(one.group(), one.node(), client, request);
+  for (int look = 0; look < 20 && reply.empty(); ++look) {
+    one.node().node().room().LookAtMachine();
+    one.group().Advance(100'000);
+    reply = Exchange(one.group(), one.node(), client, "");
+  }
+  return reply;
+}
+
 TEST(SmallDisk, WritesWaitForASnapshotInsteadOfTakingItsRoom) {
   constexpr size_t kValueBytes = 100'000;
   constexpr int kKeys = 40;
@@ -98,15 +109,7 @@ TEST(SmallDisk, WritesWaitForASnapshotInsteadOfTakingItsRoom) {
   one.group().Advance(100'000);
   one.node().files().SetCapacity(4 * kKeys * kValueBytes);
   TestClient& client = one.Connect();
-  const auto send = [&](const std::string& request) {
-    std::string reply = Exchange(one.group(), one.node(), client, request);
-    for (int look = 0; look < 20 && reply.empty(); ++look) {
-      one.node().node().room().LookAtMachine();
-      one.group().Advance(100'000);
-      reply = Exchange(one.group(), one.node(), client, "");
-    }
-    return reply;
-  };
+  const auto send = [&](const std::string& request) { return AwaitReply(one, client, request); };
   std::string value(kValueBytes, 'v');
   Rng rng(1);
   for (int i = 0; i < 10 * kKeys; ++i) {
@@ -122,6 +125,26 @@ TEST(SmallDisk, WritesWaitForASnapshotInsteadOfTakingItsRoom) {
         << i;
   }
   EXPECT_EQ(one.node().node().member().taker().stats().failed.Get(), 0U);
+}
+
+TEST(SmallDisk, TheUnusedEndsOfSegmentsCountBetweenMeasurements) {
+  constexpr size_t kSegmentBytes = 256 << 10;
+  OneNode one([](Config& config) {
+    config.wal_segment_bytes = kSegmentBytes;
+    config.min_free_disk_bytes = 4 * kSegmentBytes;
+  });
+  one.group().Advance(100'000);
+  one.node().files().SetCapacity(50 * kSegmentBytes);
+  one.node().node().room().LookAtMachine();
+  one.group().Advance(100'000);
+  TestClient& client = one.Connect();
+  // Two of them do not fit into one segment.
+  const std::string value(kSegmentBytes / 2, 'v');
+  const std::string request =
+      "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$" + std::to_string(value.size()) + "\r\n" + value + "\r\n";
+  for (int i = 0; i < 100; ++i) {
+    ASSERT_EQ(AwaitReply(one, client, request), "+OK\r\n") << i;
+  }
 }
 
 class FullDiskBesideOlderReleases : public FullDisk {
