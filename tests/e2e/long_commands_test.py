@@ -94,7 +94,8 @@ class LongWrites(unittest.TestCase):
 
             def write():
                 number = 1 + len(threading.enumerate()) % 3
-                with cluster.client(number, proxy=True, timeout=PATIENCE_S) as client:
+                # The last client waits until three nodes have each run all six scripts.
+                with cluster.client(number, proxy=True, timeout=3 * PATIENCE_S) as client:
                     replies.append((script_without_end(client), client("SET", "key", number)))
             in_threads(6, write)
             self.assertEqual(replies, [("ERR", "OK")] * 6)
