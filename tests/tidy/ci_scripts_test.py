@@ -95,6 +95,16 @@ class Qualify(Repository):
         self.assertEqual(self.qualify(cases="cross) kill 0;;")[0], 130)
         self.assertEqual(self.qualify(), (0, ["cross", "deploy-test", "bench-check"], {}))
 
+    def test_another_clone_resumes_from_the_committed_table(self):
+        self.qualify(cases="cross) exit 1;;")
+        (results,) = (self.root / "build/qualify").iterdir()
+        table = self.root / f"tests/qualified/{results.name}.md"
+        table.parent.mkdir(parents=True)
+        table.write_text(self.run_("scripts/qualify").stdout)
+        shutil.rmtree(results)
+        self.assertEqual(self.qualify(), (0, ["cross"], {}))
+        self.assertEqual(self.qualify("fuzz", cases="fuzz) exit 1;;"), (1, ["fuzz"], {"fuzz": "FAILED"}))
+
     def test_a_result_belongs_to_a_commit(self):
         self.assertEqual(self.qualify("tsan", cases="tsan) touch edited;;")[2]["tsan"], "sources changed")
         self.assertEqual(self.qualify(), (1, [], {}))
