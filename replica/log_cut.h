@@ -80,6 +80,8 @@ class LogCut {
   // A new member that gets the log from its beginning does not know yet who the members are. No
   // node accepts a snapshot without members.
   [[nodiscard]] bool CanBegin() const {
+    // The snapshot may need the room of the log that the previous one has replaced.
+    if (disk_room_.is_short() && member_.seams.disk.IsFreeingSpace()) return false;
     return !member_.core.ConfigurationAt(member_.machine.applied()).voters.empty();
   }
   void OnSnapshotWritten(const raft::SnapshotMeta& meta);

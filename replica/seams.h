@@ -45,6 +45,8 @@ class LogDisk {
   virtual void CaughtUp() = 0;
   // See disk::Wal.
   virtual void LimitSpares(uint64_t bytes) = 0;
+  // A call of Compact or LimitSpares has not been carried out yet.
+  [[nodiscard]] virtual bool IsFreeingSpace() const = 0;
   // Of all segments and spares.
   [[nodiscard]] virtual uint64_t FileBytes() const = 0;
   // All entries that are reported as durable can be read here.

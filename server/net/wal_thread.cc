@@ -41,10 +41,18 @@ WalThread::~WalThread() {
 }
 
 void WalThread::Save(raft::Save save) { Push(std::move(save)); }
-void WalThread::Compact(raft::SnapshotMeta base) { Push(std::move(base)); }
 void WalThread::Owes(Index index) { Push(Debt{index}); }
 void WalThread::CaughtUp() { Push(Debt{}); }
-void WalThread::LimitSpares(uint64_t bytes) { Push(Spares{bytes}); }
+
+void WalThread::Compact(raft::SnapshotMeta base) {
+  ++freeing_items_;
+  Push(std::move(base));
+}
+
+void WalThread::LimitSpares(uint64_t bytes) {
+  ++freeing_items_;
+  Push(Spares{bytes});
+}
 
 void WalThread::Push(Item item) {
   {
@@ -114,8 +122,10 @@ Status WalThread::Carry(std::vector<Item>& items) {
       status = debt->index == Index() ? wal_.CaughtUp() : wal_.Owes(debt->index);
     } else if (const auto* spares = std::get_if<Spares>(&item)) {
       status = wal_.LimitSpares(spares->limit);
+      --freeing_items_;
     } else {
       status = wal_.Compact(std::get<raft::SnapshotMeta>(item));
+      --freeing_items_;
     }
     if (!status.ok()) return status;
   }

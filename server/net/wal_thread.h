@@ -14,6 +14,7 @@
 
 #include <semaphore.h>
 
+#include <atomic>
 #include <functional>
 #include <mutex>
 #include <variant>
@@ -42,6 +43,7 @@ class WalThread final : public replica::LogDisk {
   void Owes(Index index) override;
   void CaughtUp() override;
   void LimitSpares(uint64_t bytes) override;
+  [[nodiscard]] bool IsFreeingSpace() const override { return freeing_items_ > 0; }
   [[nodiscard]] uint64_t FileBytes() const override { return wal_.FileBytes(); }
   [[nodiscard]] const disk::StoredLog& stored() const override { return wal_.stored(); }
   [[nodiscard]] replica::Background& reader() override { return reader_; }
@@ -68,6 +70,7 @@ class WalThread final : public replica::LogDisk {
   replica::Background& reader_;
   Events events_;
   Histogram sync_us_;
+  std::atomic<int> freeing_items_ = 0;
   std::mutex mutex_;  // guards queue_ and stop_ only
   // A condition variable would cost one more system call for each batch.
   sem_t wake_{};

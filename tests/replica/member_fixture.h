@@ -131,6 +131,7 @@ class TestMember final : LogDisk, Transport, Stopwatch, Clients, store::ReplySin
   void Compact(raft::SnapshotMeta base) override;
   void Owes(Index index) override { events_ += "owes " + std::to_string(index.value()) + "\n"; }
   void CaughtUp() override { events_ += "caught up\n"; }
+  [[nodiscard]] bool IsFreeingSpace() const override { return false; }
   void LimitSpares(uint64_t bytes) override { KV_CHECK(wal_->LimitSpares(bytes).ok()); }
   [[nodiscard]] uint64_t FileBytes() const override { return wal_->FileBytes(); }
   [[nodiscard]] const disk::StoredLog& stored() const override { return wal_->stored(); }

@@ -119,10 +119,7 @@ TEST(SmallDisk, WritesWaitForASnapshotInsteadOfTakingItsRoom) {
       for (char& byte : value) byte = static_cast<char>(rng.Next());
     }
     one.node().node().room().LookAtMachine();
-    ASSERT_EQ(send("*3\r\n$3\r\nSET\r\n$2\r\n" + std::to_string(10 + i % kKeys) + "\r\n$" +
-                   std::to_string(kValueBytes) + "\r\n" + value + "\r\n"),
-              "+OK\r\n")
-        << i;
+    ASSERT_EQ(send(Multibulk({"SET", std::to_string(10 + i % kKeys), value})), "+OK\r\n") << i;
   }
   EXPECT_EQ(one.node().node().member().taker().stats().failed.Get(), 0U);
 }
@@ -140,11 +137,35 @@ TEST(SmallDisk, TheUnusedEndsOfSegmentsCountBetweenMeasurements) {
   TestClient& client = one.Connect();
   // Two of them do not fit into one segment.
   const std::string value(kSegmentBytes / 2, 'v');
-  const std::string request =
-      "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$" + std::to_string(value.size()) + "\r\n" + value + "\r\n";
+  const std::string request = Multibulk({"SET", "k", value});
   for (int i = 0; i < 100; ++i) {
     ASSERT_EQ(AwaitReply(one, client, request), "+OK\r\n") << i;
   }
+}
+
+TEST(SmallDisk, ASnapshotWaitsForTheRoomOfTheLogThatTheLastOneReplaced) {
+  constexpr size_t kValueBytes = 100'000;
+  OneNode one([](Config& config) {
+    config.wal_segment_bytes = 256 << 10;
+    config.min_free_disk_bytes = 1 << 20;
+  });
+  TestClient& client = one.Connect();
+  std::string value(kValueBytes, 'v');
+  Rng rng(1);
+  for (int i = 0; i < 60; ++i) {
+    for (char& byte : value) byte = static_cast<char>(rng.Next());
+    ASSERT_EQ(one.Send(client, Multibulk({"SET", std::to_string(i % 20), value})), "+OK\r\n");
+  }
+  one.node().HoldCompaction(true);
+  ASSERT_EQ(AwaitReply(one, client, "SAVE\r\n"), "+OK\r\n");
+  ASSERT_EQ(one.Send(client, "SET k v\r\n"), "+OK\r\n");
+  one.node().files().SetCapacity(one.node().files().UsedBytes() + 15 * kValueBytes);
+  one.node().node().room().LookAtMachine();
+  one.group().Advance(100'000);
+  EXPECT_EQ(one.Send(client, "SAVE\r\n"), "");
+  one.node().HoldCompaction(false);
+  EXPECT_EQ(AwaitReply(one, client, ""), "+OK\r\n");
+  EXPECT_EQ(one.node().node().member().taker().stats().failed.Get(), 0U);
 }
 
 class FullDiskBesideOlderReleases : public FullDisk {

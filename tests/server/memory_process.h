@@ -7,6 +7,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "server/node/node.h"
@@ -22,6 +23,11 @@ class MemoryProcess : replica::LogDisk,
  public:
   // Runs in the next turn.
   void Input(std::function<void()> input) { inputs_.push_back(std::move(input)); }
+  // Delays the compaction of the log, as a busy WAL thread does.
+  void HoldCompaction(bool holds) {
+    holds_compaction_ = holds;
+    if (auto base = std::exchange(held_base_, std::nullopt)) Compact(std::move(*base));
+  }
 
  protected:
   struct Seeds {
@@ -67,7 +73,14 @@ class MemoryProcess : replica::LogDisk,
     if (!Check(booted_.wal->Append({&save, 1})) || !Check(booted_.wal->Sync())) return;
     Input([this, number = save.number] { node_->Persisted(number); });
   }
-  void Compact(raft::SnapshotMeta base) override { Check(booted_.wal->Compact(base)); }
+  void Compact(raft::SnapshotMeta base) override {
+    if (holds_compaction_) {
+      held_base_ = std::move(base);
+    } else {
+      Check(booted_.wal->Compact(base));
+    }
+  }
+  [[nodiscard]] bool IsFreeingSpace() const override { return held_base_.has_value(); }
   void Owes(Index index) override { Check(booted_.wal->Owes(index)); }
   void CaughtUp() override { Check(booted_.wal->CaughtUp()); }
   void LimitSpares(uint64_t bytes) override { Check(booted_.wal->LimitSpares(bytes)); }
@@ -83,6 +96,8 @@ class MemoryProcess : replica::LogDisk,
 
   std::deque<std::function<void()>> inputs_;
   std::deque<std::pair<std::function<void()>, std::function<void()>>> jobs_;
+  bool holds_compaction_ = false;
+  std::optional<raft::SnapshotMeta> held_base_;
 };
 
 }  // namespace kvorum::server

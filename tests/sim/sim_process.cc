@@ -53,6 +53,12 @@ void SimProcess::LimitSpares(uint64_t bytes) {
   Queue({DiskItem::Kind::kSpares, {}, {}, {}, bytes});
 }
 
+bool SimProcess::IsFreeingSpace() const {
+  return std::ranges::any_of(disk_queue_, [](const DiskItem& item) {
+    return item.kind == DiskItem::Kind::kCompact || item.kind == DiskItem::Kind::kSpares;
+  });
+}
+
 void SimProcess::Queue(DiskItem item) {
   disk_queue_.push_back(std::move(item));
   if (!std::exchange(disk_busy_, true)) Later(5, [this] { WriteDisk(); });

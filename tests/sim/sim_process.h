@@ -49,6 +49,7 @@ class SimProcess final : public replica::LogDisk,
   void Owes(Index index) override;
   void CaughtUp() override;
   void LimitSpares(uint64_t bytes) override;
+  [[nodiscard]] bool IsFreeingSpace() const override;
   [[nodiscard]] uint64_t FileBytes() const override { return booted.wal->FileBytes(); }
   [[nodiscard]] const disk::StoredLog& stored() const override { return booted.wal->stored(); }
   [[nodiscard]] Background& reader() override { return reader_; }
