@@ -312,7 +312,12 @@ void Describe(auto& io, Is<SubscriberReport> auto& m) {
 }
 
 void Describe(auto& io, Is<EntryMessage> auto& m) {
-  io.Kind(34);
+  bool has_origin = m.message.origin.has_value();
+  io.Kind(34, 50, has_origin);
+  io.Optional(has_origin, m.message.origin, [&](auto& origin) {
+    io.Varint(origin.slot, origin.epoch);
+    io.Require(origin.slot <= kLastHashSlot);
+  });
   io.Fixed(m.shard);
   io.Varint(m.term);
   io.Enum(m.use, EntryMessage::Use::kExpired);

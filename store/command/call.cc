@@ -159,13 +159,17 @@ void Call::RunAs(const CommandRow& row, Argv arguments) {
 // A script names the number of its keys, and then the keys. Keys with different hash tags share a
 // slot only by chance.
 void Call::CompareSlots(const InnerCalls::Inner& inner) {
-  const bool declares = argc() > 3 && Arg(2) != "0";
+  const bool declares = DeclaresKeys();
   KeyList keys;
   KeysOf(*inner.row, inner.argv, keys);
   for (const std::string_view key : keys) {
     const bool same = declares && (key == Arg(3) || HashTag(key) == HashTag(Arg(3)));
     if (!same) return NoteUndeclaredSlot();
   }
+}
+
+std::optional<uint16_t> Call::DeclaredSlot() const {
+  return DeclaresKeys() ? std::optional(SlotOf(Arg(3))) : std::nullopt;
 }
 
 void Call::RunInner(const InnerCalls::Inner& inner, uint64_t number, resp::Reply& reply_to) {

@@ -351,9 +351,12 @@ class Call {
   int64_t NextTime() { return WritableKeyspace().scripts().NextTime(log_time()); }
   [[nodiscard]] const SubscriberView& subscribers() const;
   // Sends a message to the subscribers of every node, in the order of the log.
-  void Publish(std::string_view channel, std::string_view text, bool shard) {
-    context_.keyspace.recent().Published(channel, text, shard);
+  void Publish(std::string_view channel, std::string_view text, bool shard,
+               std::optional<uint16_t> slot = std::nullopt) {
+    context_.keyspace.recent().Published(channel, text, shard, slot);
   }
+  // For EVAL and FCALL: the slot of the first key, if there is one.
+  [[nodiscard]] std::optional<uint16_t> DeclaredSlot() const;
 
   // Reports what happened to a key, in Redis's words (store/keyspace/key_events.h). A client that
   // watches the key sees a change of a collection only if it is reported. So do replicas. `key`
@@ -398,6 +401,7 @@ class Call {
   bool RefuseForMemory();
   [[nodiscard]] bool CapturesLateTimers() const;
   void TellOverwrite(uint8_t number, std::string_view key, Type type);
+  [[nodiscard]] bool DeclaresKeys() const { return argc() > 3 && Arg(2) != "0"; }
   void CompareSlots(const InnerCalls::Inner& inner);
   const Record* Create(std::string_view key, Type type);
   const Record* Counted(const Record* record, std::string_view key) {

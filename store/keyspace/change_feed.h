@@ -37,6 +37,7 @@ struct Change {
   // A script has published this message: `key` is the channel, and no key was changed.
   std::optional<std::string> message = std::nullopt;
   bool shard = false;
+  std::optional<uint16_t> slot = std::nullopt;  // of that script's first key
 };
 
 class ChangeFeed {
@@ -62,8 +63,10 @@ class ChangeFeed {
     if (wanted_) Add({database, {}, nullptr, true});
   }
 
-  void Published(std::string_view channel, std::string_view text, bool shard) {
-    if (wanted()) Add({.key = std::string(channel), .message = std::string(text), .shard = shard});
+  void Published(std::string_view channel, std::string_view text, bool shard,
+                 std::optional<uint16_t> slot) {
+    if (!wanted()) return;
+    Add({.key = std::string(channel), .message = std::string(text), .shard = shard, .slot = slot});
   }
 
   // The changes since the last call of Peek or Take. Take returns them again. Peek is for listeners

@@ -147,6 +147,8 @@ inline constexpr FeatureLevel kDrainLevel = 12;
 inline constexpr FeatureLevel kDroppedForwardsLevel = 12;
 // A member that has started or loaded a snapshot copies the ages and counters of keys from another.
 inline constexpr FeatureLevel kWarmUpLevel = 12;
+// A script's message to another shard names the script's slot and the epoch of its owner.
+inline constexpr FeatureLevel kSlotEpochLevel = 12;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
 inline constexpr size_t kMaxReleaseBytes = 32;

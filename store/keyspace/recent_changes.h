@@ -61,8 +61,9 @@ class RecentChanges {
     feed_.DatabaseChanged(database);
   }
 
-  void Published(std::string_view channel, std::string_view text, bool shard) {
-    feed_.Published(channel, text, shard);
+  void Published(std::string_view channel, std::string_view text, bool shard,
+                 std::optional<uint16_t> slot) {
+    feed_.Published(channel, text, shard, slot);
   }
 
   // Whether the key has changed in an entry behind `since`, the present one included.

@@ -138,7 +138,7 @@ bool RunOwn(Argv words, resp::Reply& reply) {
     // Each node delivers the message when it has applied this entry. Below kOneServerLevel, the
     // state has no subscribers.
     const bool shard = is("spublish", 3);
-    run.call.Publish(words[1], words[2], shard);
+    run.call.Publish(words[1], words[2], shard, run.call.DeclaredSlot());
     reply.Integer(static_cast<int64_t>(run.call.subscribers().Receivers(words[1], shard)));
     const uint64_t steps =
         shard ? 0 : run.call.WritableKeyspace().subscribers().PriceOfPatterns(words[1]);

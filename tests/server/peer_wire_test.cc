@@ -170,6 +170,8 @@ TEST(PeerWire, MessagesHaveTheseBytes) {
        "\2" + eight(0) + '\0' + eight(7) + "\1\0\0\0\x82\0\1\1x"s},
       {EntryMessage{Branch(9), Term(4), EntryMessage::Use::kRepeated, {Index(5), false, "x", "y"}},
        "\x22" + eight(9) + "\4\1\6\5\0\1x\1y"s},
+      {EntryMessage{.shard = Branch(9), .message = {.origin = SlotEpoch{300, 7}}},
+       "\x32\xac\2\7" + eight(9) + "\0\0\6\0\0\0\0"s},
       {SubscriberQuery{7, 2, 3}, "\x20" + eight(7) + "\2\3"},
       {SubscriberReport{7, 1, "xy", 2, true, {NodeId(300)}},
        "\x21" + eight(7) + "\1\2xy\2\1\xac\2"},

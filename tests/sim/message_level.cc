@@ -98,7 +98,9 @@ struct MessageLevel {
   Level operator()(const server::SlotAck&) const { return store::kMigrationLevel; }
   Level operator()(const server::LastBackup&) const { return store::kLastBackupLevel; }
   Level operator()(const server::UpgradeHold&) const { return store::kUpgradeHoldLevel; }
-  Level operator()(const server::EntryMessage&) const { return store::kOneServerLevel; }
+  Level operator()(const server::EntryMessage& one) const {
+    return one.message.origin ? store::kSlotEpochLevel : store::kOneServerLevel;
+  }
   Level operator()(const server::SubscriberQuery&) const { return store::kOneServerLevel; }
   Level operator()(const server::SubscriberReport&) const { return store::kOneServerLevel; }
   Level operator()(const server::Fence&) const { return store::kFencedRelayLevel; }

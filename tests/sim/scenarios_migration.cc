@@ -274,9 +274,9 @@ class MovingPublisher {
     while (id == source_ || id == target_) id = shards_.AnyNode();
     return id;
   }
-  std::vector<NodeId> TargetsFollowers() {
-    std::vector<NodeId> ids = lab_.node(target_).node().member().core().configuration().voters;
-    std::erase(ids, target_);
+  std::vector<NodeId> FollowersOf(NodeId leader) {
+    std::vector<NodeId> ids = lab_.node(leader).node().member().core().configuration().voters;
+    std::erase(ids, leader);
     return ids;
   }
 
@@ -287,9 +287,10 @@ class MovingPublisher {
     Publish(source_, "m1");
     lab_.Run(100'000);
   }
-  void PublishAcrossTheMove() {
+  void PublishAcrossTheMove(size_t via = ThreeShards::kLow) {
     Publish(source_, "m2");
-    shards_.Move(ThreeShards::kLow, ThreeShards::kHigh, kSlotOfB);
+    if (via != ThreeShards::kLow) shards_.Move(ThreeShards::kLow, via, kSlotOfB);
+    shards_.Move(via, ThreeShards::kHigh, kSlotOfB);
     Publish(target_, "m3");
     lab_.Run(20'000);
   }
@@ -301,11 +302,11 @@ class MovingPublisher {
     lab_.Expect(texts == expected, "the messages in order, not: " + heard_);
   }
 
- private:
-  void Publish(NodeId at, const std::string& text) {
-    Talker(lab_, at).Ask({"EVAL", std::string(model::kPublishNews), "1", "{b}", text});
+  void Publish(NodeId at, const std::string& text, const std::string& key = "{b}") {
+    Talker(lab_, at).Ask({"EVAL", std::string(model::kPublishNews), "1", key, text});
   }
 
+ private:
   Lab& lab_;
   ThreeShards shards_;
   const NodeId source_ = shards_.Leader(ThreeShards::kLow);
@@ -327,7 +328,7 @@ void ScriptMessagesKeepTheirOrder(Lab& lab) {
 // At a follower that lags, m2 arrives behind a message that waits for the entry of m3.
 void ScriptMessagesPassAWaitingOne(Lab& lab) {
   MovingPublisher publisher(lab);
-  const std::vector<NodeId> followers = publisher.TargetsFollowers();
+  const std::vector<NodeId> followers = publisher.FollowersOf(publisher.target());
   const NodeId late = followers[0];
   publisher.BeginWithSubscriberAt(late);
   lab.network().Clog(publisher.source(), late);
@@ -342,17 +343,35 @@ void ScriptMessagesPassAWaitingOne(Lab& lab) {
   publisher.ExpectInTheEnd({"m1", "m2", "m3", "p1"});
 }
 
-// A follower of the target gets the entry of m3 before any copy of m2.
+// A follower of the target gets the entry of m3 before any copy of m2. Another slot's message is
+// just as late, but nothing has overtaken it.
+template <size_t Via>
 void OvertakenScriptMessageIsDropped(Lab& lab) {
   MovingPublisher publisher(lab);
-  const NodeId late = publisher.TargetsFollowers()[0];
+  const NodeId late = publisher.FollowersOf(publisher.target())[0];
   publisher.BeginWithSubscriberAt(late);
   lab.network().Clog(publisher.source(), late);
-  lab.Tap([late, target = publisher.target()](NodeId from, NodeId to, const auto& message) {
-    return from != target || to != late || !std::holds_alternative<server::EntryMessage>(message);
+  lab.Tap([late, source = publisher.source()](NodeId from, NodeId to, const auto& message) {
+    return from == source || to != late || !std::holds_alternative<server::EntryMessage>(message);
+  });
+  publisher.Publish(publisher.source(), "c1", "{c}");
+  publisher.PublishAcrossTheMove(Via);
+  lab.Run(200'000);
+  lab.Untap();
+  publisher.ExpectInTheEnd({"m1", "m3", "c1"});
+}
+
+// As after a restart, a follower of the source lags, and has missed the target's repeats.
+void OvertakenMessageOfTheOwnLogIsDropped(Lab& lab) {
+  MovingPublisher publisher(lab);
+  const NodeId late = publisher.FollowersOf(publisher.source())[0];
+  publisher.BeginWithSubscriberAt(late);
+  lab.network().Cut(publisher.source(), late);
+  lab.Tap([late](NodeId /*from*/, NodeId to, const auto& message) {
+    const auto* const one = std::get_if<server::EntryMessage>(&message);
+    return to != late || one == nullptr || one->use == server::EntryMessage::Use::kFirst;
   });
   publisher.PublishAcrossTheMove();
-  lab.Run(200'000);
   lab.Untap();
   publisher.ExpectInTheEnd({"m1", "m3"});
 }
@@ -427,7 +446,10 @@ constexpr Scenario kScenarios[] = {
     {267, "messages of scripts keep their order when their slot moves",
      ScriptMessagesKeepTheirOrder},
     {267, "they pass a message that waits for the log", ScriptMessagesPassAWaitingOne},
-    {267, "one that has been overtaken is dropped", OvertakenScriptMessageIsDropped},
+    {267, "one that has been overtaken is dropped",
+     OvertakenScriptMessageIsDropped<ThreeShards::kLow>},
+    {267, "also after two moves", OvertakenScriptMessageIsDropped<ThreeShards::kEmpty>},
+    {267, "also if it is from the node's own log", OvertakenMessageOfTheOwnLogIsDropped},
     {268, "an answer to an earlier run does not end a handover", OldAnswerEndsNoHandover},
     {269, "the target's leader cannot commit the last piece", TargetLosesItsLastPiece},
     {270, "the source's leader cannot commit its GIVE", SourceLosesItsGive},

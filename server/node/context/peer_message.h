@@ -98,6 +98,12 @@ struct FeatureAbility {
   uint16_t level = 0;
 };
 
+// A slot, and the epoch of the shard that owned it at some moment. Later owners have higher epochs.
+struct SlotEpoch {
+  uint16_t slot = 0;
+  uint64_t epoch = 0;
+};
+
 // A message for subscribers (server/node/push/pubsub.h).
 struct Published {
   Index seen;          // the newest entry that the publisher could have seen
@@ -106,6 +112,8 @@ struct Published {
   std::string text;
   std::string tls_text = {};  // not empty: for subscribers with TLS instead. Stays on this node
   bool far_event = false;     // a keyspace event of another shard, for standalone clients only
+  // Set for the PUBLISH of a script with keys. Only an EntryMessage carries it to other nodes.
+  std::optional<SlotEpoch> origin = std::nullopt;
 };
 
 // A node's report for a full cache (server/node/capacity/use_exchange.h).

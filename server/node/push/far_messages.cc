@@ -47,14 +47,16 @@ EntryMessage FarMessages::OfEntry(const Published& message) const {
 }
 
 // A node whose level is unknown gets nothing: it could not recognize a repeat of the older form.
-void FarMessages::Send(NodeId to, const EntryMessage& message) {
+void FarMessages::Send(NodeId to, EntryMessage message) {
   const std::optional<store::FeatureLevel> level = groups_.LevelAt(to);
   const bool is_older = around_.machine().feature_level() < store::kOneServerLevel ||
                         (level && *level < store::kOneServerLevel);
   if (!HasRoom(to)) return;
-  if (!is_older && level) around_.wire().SendToPeer(to, message);
+  if (std::min(around_.machine().feature_level(), level.value_or(0)) < store::kSlotEpochLevel)
+    message.message.origin.reset();
+  if (!is_older && level) return around_.wire().SendToPeer(to, std::move(message));
   if (!is_older || message.use != Use::kFirst) return;
-  Published plain = message.message;
+  Published plain = std::move(message.message);
   plain.seen = store::GroupRecord{.version = plain.seen}.index();
   around_.wire().SendToPeer(to, std::move(plain));
 }
@@ -104,40 +106,21 @@ void FarMessages::RepeatOnce(Term term) {
   }
 }
 
-void FarMessages::FollowAdoption() {
-  const store::GroupRecord& own = ownership_.own_shard();
-  if (std::exchange(epoch_, own.epoch) != own.epoch &&
-      std::exchange(slots_, own.slots.size()) < own.slots.size()) {
-    adopted_cuts_[cut_.first] = cut_.second;
-    has_adopted_ = true;
-    awaits_own_message_ = true;
-  }
-  if (const auto& arrival = around_.machine().migration().arrival; arrival && arrival->IsReady())
-    cut_ = {arrival->header.source, arrival->cut_version};
-}
-
-bool FarMessages::BeginsAfterAdoption() {
-  if (!std::exchange(awaits_own_message_, false)) return false;
-  PassFormerOwners();
-  return true;
-}
-
-void FarMessages::PassFormerOwners() {
-  for (const auto& [shard, cut] : adopted_cuts_) {
-    Index& passed = passed_[{shard, false}].entry;
-    passed = std::max(passed, cut);
-  }
-}
-
 // A follower keeps this duty, because its leader may die before the repeats arrive.
 void FarMessages::RepeatAfterAdoption() {
+  const store::GroupRecord& own = ownership_.own_shard();
+  if (const auto& arrival = around_.machine().migration().arrival; arrival && arrival->IsReady())
+    cut_ = {arrival->header.source, arrival->cut_version};
+  if (std::exchange(epoch_, own.epoch) != own.epoch)
+    has_adopted_ |= std::exchange(slots_, own.slots.size()) < own.slots.size();
   const raft::Core& core = around_.member().core();
   if (!core.IsLeader() || !std::exchange(has_adopted_, false)) return;
   std::set<NodeId> nodes = ownership_.RemoteNodes();
-  for (const auto& [id, address] : ownership_.own_shard().members) nodes.insert(id);
+  for (const auto& [id, address] : own.members) nodes.insert(id);
   nodes.erase(core.id());
   const Recent received = std::exchange(received_, {});
-  PassFormerOwners();
+  Index& of_source = passed_[{cut_.first, false}].entry;
+  of_source = std::max(of_source, cut_.second);
   for (const NodeId id : nodes) {
     for (const auto& [time, one] : received.messages) {
       if (around_.member().log_time() - time <= kRepeatedForMs) Send(id, one);
@@ -149,7 +132,6 @@ void FarMessages::RepeatAfterAdoption() {
 }
 
 void FarMessages::Tend() {
-  FollowAdoption();  // by a snapshot
   if (ownership_.KnowsRemoteNodes()) RepeatAfterAdoption();
   FollowSplit();
   const replica::Member& member = around_.member();

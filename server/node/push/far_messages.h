@@ -8,8 +8,8 @@
 // the entries that it has passed.
 //
 // A shard that has adopted slots could overtake their former owner. So its leader first repeats the
-// recent messages of the other shards in the same way. Its followers get the entries on another
-// link, so they drop what has not arrived when they deliver a message of a later entry.
+// recent messages of the other shards in the same way. A node can miss the repeats, and then PubSub
+// drops the messages that have been overtaken.
 #pragma once
 
 #include <deque>
@@ -31,11 +31,6 @@ class FarMessages {
 
   // Call it when the leader changes.
   void FollowLeadership();
-  // Call it after each entry.
-  void FollowAdoption();
-  // Call it before a message of this shard's log is delivered. True for the first one after an
-  // adoption, which must follow the former owner's messages that have arrived.
-  [[nodiscard]] bool BeginsAfterAdoption();
   // Call these while the entry `message.seen` is applied.
   void SendMessage(const Published& message);
   void SendEvent(const Published& event);
@@ -60,9 +55,8 @@ class FarMessages {
   [[nodiscard]] bool HasProposed(Index index) const;
   [[nodiscard]] EntryMessage OfEntry(const Published& message) const;
   [[nodiscard]] bool HasRoom(NodeId to) const;
-  void Send(NodeId to, const EntryMessage& message);
+  void Send(NodeId to, EntryMessage message);
   void SendToOtherShards(const EntryMessage& message);
-  void PassFormerOwners();
   void RepeatAfterAdoption();
   void RepeatOnce(Term term);
   void FollowSplit();
@@ -81,9 +75,7 @@ class FarMessages {
   Recent received_;
   // The source of the last arrival, and its entry that has closed the range.
   std::pair<Branch, Index> cut_;
-  std::map<Branch, Index> adopted_cuts_;  // the newest of each former owner
-  bool has_adopted_ = false;              // since this node has last repeated received_
-  bool awaits_own_message_ = false;       // since the last adoption
+  bool has_adopted_ = false;  // since this node has last repeated received_
   uint64_t epoch_ = 0;
   size_t slots_ = store::kSlots;
   Term repeated_in_;

@@ -97,10 +97,9 @@ std::vector<Published> Notifications::MessagesOf(uint8_t database, std::string k
 void Notifications::OnChange(store::Change& change, Index index) {
   if (change.message) {  // a script has published it
     Published message{index, change.shard, std::move(change.key), std::move(*change.message)};
-    if (!message.shard) {
-      far_.SendMessage(message);
-      if (far_.BeginsAfterAdoption()) pubsub_.PutOlderFirst(index);
-    }
+    if (!message.shard && change.slot)
+      message.origin = SlotEpoch{*change.slot, ownership_.own_shard().epoch};
+    if (!message.shard) far_.SendMessage(message);
     return PublishUnlessReplayed(std::move(message));
   }
   // A key of another group may expire here before it is removed.
@@ -134,7 +133,6 @@ void Notifications::PublishUnlessReplayed(Published message) {
 }
 
 void Notifications::FollowHandover(const raft::Entry& entry) {
-  far_.FollowAdoption();
   for (Published& event : handover_.Follow(around_.machine().group(), entry)) {
     event.seen = entry.index;
     PublishEvent(std::move(event));

@@ -79,12 +79,13 @@ size_t PubSub::Publish(Published message) {
 }
 
 void PubSub::PublishOfEntry(Published event) {
-  if (Receivers(event.channel, event.shard) > 0) of_entries_.push_back(std::move(event));
-}
-
-void PubSub::PutOlderFirst(Index entry) {
-  std::ranges::stable_partition(messages_,
-                                [entry](const Published& message) { return message.seen < entry; });
+  if (Receivers(event.channel, event.shard) == 0) return;
+  // Messages of a slot's former owner may be queued behind one that waits for this entry.
+  if (event.origin && std::exchange(own_epoch_, event.origin->epoch) != event.origin->epoch) {
+    std::ranges::stable_partition(
+        messages_, [&event](const Published& message) { return message.seen < event.seen; });
+  }
+  of_entries_.push_back(std::move(event));
 }
 
 uint64_t PubSub::Receivers(std::string_view channel, bool shard) const {
@@ -107,9 +108,16 @@ Published PubSub::Take(Index applied) {
   return message;
 }
 
+bool PubSub::AdvanceEpoch(SlotEpoch origin) {
+  uint64_t& newest = delivered_epochs_[origin.slot];
+  newest = std::max(newest, origin.epoch);
+  return newest == origin.epoch;
+}
+
 void PubSub::Flush(Index applied, const Deliver& deliver) {
   while (Due(applied)) {
     const Published message = Take(applied);
+    if (message.origin && !AdvanceEpoch(*message.origin)) continue;
     const Subject subject = message.shard ? Subject::kShardChannel : Subject::kChannel;
     if (const auto* exact = Find(subject, message.channel)) Hand(message, {}, *exact, deliver);
     if (message.shard) continue;

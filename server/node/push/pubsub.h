@@ -13,6 +13,9 @@
 // Entries of the log tell something, too: that a key has changed, or what a script publishes. A
 // client first hears of such an entry, then gets the messages that name it.
 //
+// While a slot moves, the messages of its scripts arrive on several links and in this node's log.
+// Each names the epoch of the slot's owner, and is dropped if one of a later epoch was delivered.
+//
 // Messages are appended to a client's output between turns. So they stand between replies, and
 // behind the reply to the client's own command.
 #pragma once
@@ -58,8 +61,6 @@ class PubSub final : public store::SubscriberView {
   void Forked(Index cut) {
     for (Published& message : messages_) message.seen = std::min(message.seen, cut);
   }
-  // Lets the messages that name an earlier entry pass those that wait for `entry` or a later one.
-  void PutOlderFirst(Index entry);
   // Calls deliver(session, bytes) for all messages that may be delivered at `applied`.
   using Deliver = std::function<void(Session& session, std::string_view bytes)>;
   void Flush(Index applied, const Deliver& deliver);
@@ -97,6 +98,8 @@ class PubSub final : public store::SubscriberView {
   [[nodiscard]] const Subscription* Find(Subject subject, std::string_view name) const;
   // The next one to deliver.
   Published Take(Index applied);
+  // False: a message of the slot's later owner has been delivered.
+  [[nodiscard]] bool AdvanceEpoch(SlotEpoch origin);
   static void Hand(const Published& message, std::string_view pattern,
                    const Subscription& subscription, const Deliver& deliver);
 
@@ -108,6 +111,8 @@ class PubSub final : public store::SubscriberView {
   size_t event_subscriptions_ = 0;
   std::deque<Published> messages_;
   std::deque<Published> of_entries_;
+  uint64_t own_epoch_ = 0;  // of the newest message from this node's log
+  absl::flat_hash_map<uint16_t, uint64_t> delivered_epochs_;  // by slot
 };
 
 }  // namespace kvorum::server
