@@ -31,7 +31,7 @@ def released_package(target: Path) -> None:
         lines = script.read_text().splitlines(keepends=True)
         script.write_text("".join(line for line in lines if not line.startswith(("scripts/build ", "cmake --build "))))
         # Without git, the package's version would have the present time, and be the newer one.
-        run("env", "SOURCE_DATE_EPOCH=0", script)
+        run("env", "SOURCE_DATE_EPOCH=0", "OPTIMIZED=no", script)
         shutil.copy(next(tree.glob("build/kvorum_*.deb")), target)
 
 
