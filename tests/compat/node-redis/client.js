@@ -26,13 +26,17 @@ await client.del("compat:n");
 const replies = await Promise.all(Array.from({ length: 100 }, () => client.incr("compat:n")));
 check(replies[99] === 100, "pipeline");
 
+const within = (promise, ms) =>
+  Promise.race([promise, new Promise((_, reject) => setTimeout(() => reject(new Error("slow")), ms))]);
+
 // Waits for a list while the leader is killed. Asks again after losing its connection.
 const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 let popped = false, heard = false;
 const pop = async () => {
   while (!popped) {
     try {
-      const waiting = await connect();
+      // A cluster client that is created during the election tries the dead leader without end.
+      const waiting = await within(connect(), 2000);
       check((await waiting.blPop("compat:queue", 0)).element === "job", "blPop");
       popped = true;
     } catch (error) {
@@ -48,8 +52,6 @@ await subscriber.connect();
 await subscriber.subscribe("compat:news", () => (heard = true));
 console.log("READY");
 
-const within = (promise, ms) =>
-  Promise.race([promise, new Promise((_, reject) => setTimeout(() => reject(new Error("slow")), ms))]);
 let sets = 0, errors = 0, acknowledged = 0;
 const end = Date.now() + 6000;
 for (let i = 1; Date.now() < end; i++) {
