@@ -12,6 +12,7 @@
 
 #include "resp/format.h"
 #include "server/config/user_files.h"
+#include "server/net/clocks.h"
 #include "server/node/session/connection_setup.h"
 
 namespace kvorum::server {
@@ -52,6 +53,7 @@ LoadingDoor::~LoadingDoor() {
 
 Status LoadingDoor::Open(const Config& config) {
   config_ = config;
+  opened_at_ = BootMicros();
   open_ = IsAdministrator(config, "default", std::nullopt);
   if (config.UsesGreeter())
     desk_.emplace(context_.get_executor(), greeter_,
@@ -216,6 +218,18 @@ std::string_view LoadingDoor::ReplyTo(std::span<const std::string_view> argv,
   return "+OK\r\n";
 }
 
+std::optional<std::chrono::milliseconds> LoadingDoor::PatienceFor(
+    const resp::ParseResult& request) const {
+  const bool command = request.kind == resp::ParseResult::Kind::kCommand;
+  const auto is = [&](std::string_view name) { return command && IsCommand(request.argv, name); };
+  const std::chrono::milliseconds most(config_.election_park_timeout_ms);
+  // A request that is too large for the parser waits, too.
+  if (holds_commands_) return is("raft") || is("info") ? std::min(most, kInquiryPatience) : most;
+  const auto left = most - std::chrono::milliseconds((BootMicros() - opened_at_) / 1000);
+  const bool connects = is("info") || (command && SetsUpConnection(request.argv));
+  return connects && left.count() > 0 ? std::optional(left) : std::nullopt;
+}
+
 void LoadingDoor::Answer(const std::shared_ptr<Client>& client, bool overdue) {
   client->output.clear();
   std::optional<std::chrono::milliseconds> patience;
@@ -230,11 +244,8 @@ void LoadingDoor::Answer(const std::shared_ptr<Client>& client, bool overdue) {
     }
     const std::string_view reply =
         command ? ReplyTo(result.argv, rest.substr(0, result.consumed), *client) : "";
-    // A request that is too large for this parser waits, too.
-    if (reply.empty() && holds_commands_ && !overdue) {
-      patience.emplace(config_.election_park_timeout_ms);
-      if (command && (IsCommand(result.argv, "raft") || IsCommand(result.argv, "info")))
-        patience = std::min(*patience, kInquiryPatience);
+    if (reply.empty() && !overdue) patience = PatienceFor(result);
+    if (patience) {
       client->parser = resp::Parser(resp::ParserLimits{.authenticated = false});
       break;
     }

@@ -8,6 +8,10 @@
 // main thread loads. The links of other nodes stay closed meanwhile. A refused link is their
 // evidence that this node does not lead.
 //
+// Redis answers a library's setup commands and its INFO while it loads, and ioredis fails all
+// queued commands otherwise. So these wait during the first election-park-timeout of a start. That
+// covers a short load, and the time until a load balancer notices a long one.
+//
 // A node that waits for the others answers PING, because scripts wait for that before they start
 // the next node. Other commands wait for the reactor as in an election, and get -LOADING only after
 // election-park-timeout. The commands that come before a PING, such as AUTH, get OK at once, and
@@ -31,6 +35,7 @@
 #include <optional>
 #include "base/status.h"
 #include "base/thread.h"
+#include "base/time.h"
 #include "resp/parser.h"
 #include "server/config/config.h"
 #include "server/net/listen.h"
@@ -100,12 +105,16 @@ class LoadingDoor {
   std::string_view ReplyTo(std::span<const std::string_view> argv, std::string_view bytes,
                            Client& client);
   [[nodiscard]] std::string LoadingReply() const;
+  // How long the request waits for the reactor before it gets -LOADING.
+  [[nodiscard]] std::optional<std::chrono::milliseconds> PatienceFor(
+      const resp::ParseResult& request) const;
 
   std::atomic<bool> holds_commands_ = false;
   mutable std::mutex waits_for_mutex_;
   std::string waits_for_;
   Config config_;      // a copy, because the start changes the original
   bool open_ = false;  // no password is needed
+  Micros opened_at_ = 0;
   std::atomic<bool> told_to_begin_ = false;
   boost::asio::io_context context_{1};
   TlsGreeter& greeter_;

@@ -80,5 +80,37 @@ class SlowNode(unittest.TestCase):
             wait_until(serves, "the shard is back")
 
 
+@unittest.skipIf(is_sanitized(SERVER), "a sanitizer must be the first library")
+class SlowStart(unittest.TestCase):
+    """A disk that hangs keeps the node loading."""
+
+    def setUp(self):
+        self.cluster = self.enterContext(WithDisks(SERVER, nodes=1))
+        self.cluster.wait_for_leader()
+        self.cluster.kill(1)
+
+    def connect(self):
+        return self.enterContext(wait_until(lambda: self.cluster.client(1), "an open port"))
+
+    def test_a_connections_setup_waits_for_a_short_load(self):
+        expected = {"HELLO 2": b"proto", "SELECT 1": "OK", "INFO": b"redis_version", "SUBSCRIBE news": b"news"}
+        with self.cluster.disk(1).delayed():
+            self.cluster.start(1, "--election-park-timeout", "60000")
+            clients = {command: self.connect() for command in expected}
+            for command, client in clients.items():
+                client.send(command.split())
+            self.assertRaisesRegex(ReplyError, "^LOADING", self.connect(), "PING")
+        for command, client in clients.items():
+            self.assertIn(expected[command], client.read())
+
+    def test_it_is_refused_during_a_long_load(self):
+        with self.cluster.disk(1).delayed():
+            self.cluster.start(1, "--election-park-timeout", "300")
+            client = self.connect()
+            for _ in range(2):
+                self.assertRaisesRegex(ReplyError, "^LOADING", client, "HELLO", 2)
+        self.assertRaises(ConnectionError, client.read)
+
+
 if __name__ == "__main__":
     unittest.main(verbosity=2)
