@@ -219,15 +219,15 @@ std::string_view LoadingDoor::ReplyTo(std::span<const std::string_view> argv,
 }
 
 std::optional<std::chrono::milliseconds> LoadingDoor::PatienceFor(
-    const resp::ParseResult& request) const {
+    const Client& client, const resp::ParseResult& request) const {
   const bool command = request.kind == resp::ParseResult::Kind::kCommand;
   const auto is = [&](std::string_view name) { return command && IsCommand(request.argv, name); };
   const std::chrono::milliseconds most(config_.election_park_timeout_ms);
   // A request that is too large for the parser waits, too.
   if (holds_commands_) return is("raft") || is("info") ? std::min(most, kInquiryPatience) : most;
-  const auto left = most - std::chrono::milliseconds((BootMicros() - opened_at_) / 1000);
+  const auto left = most / 2 - std::chrono::milliseconds((BootMicros() - opened_at_) / 1000);
   const bool connects = is("info") || (command && SetsUpConnection(request.argv));
-  return connects && left.count() > 0 ? std::optional(left) : std::nullopt;
+  return connects && !client.was_refused && left.count() > 0 ? std::optional(left) : std::nullopt;
 }
 
 void LoadingDoor::Answer(const std::shared_ptr<Client>& client, bool overdue) {
@@ -244,7 +244,7 @@ void LoadingDoor::Answer(const std::shared_ptr<Client>& client, bool overdue) {
     }
     const std::string_view reply =
         command ? ReplyTo(result.argv, rest.substr(0, result.consumed), *client) : "";
-    if (reply.empty() && !overdue) patience = PatienceFor(result);
+    if (reply.empty() && !overdue) patience = PatienceFor(*client, result);
     if (patience) {
       client->parser = resp::Parser(resp::ParserLimits{.authenticated = false});
       break;
@@ -253,6 +253,7 @@ void LoadingDoor::Answer(const std::shared_ptr<Client>& client, bool overdue) {
       std::erase(clients_, client);
       return;
     }
+    client->was_refused |= reply.empty() && !IsHarmlessSetup(result.argv, config_);
     client->misses_setup |= reply.empty() && SetsUpConnection(result.argv);
     client->output.append(reply.empty() ? LoadingReply() : std::string(reply));
     parsed += result.consumed;

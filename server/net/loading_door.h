@@ -9,8 +9,8 @@
 // evidence that this node does not lead.
 //
 // Redis answers a library's setup commands and its INFO while it loads, and ioredis fails all
-// queued commands otherwise. So these wait during the first election-park-timeout of a start. That
-// covers a short load, and the time until a load balancer notices a long one.
+// queued commands otherwise. So these wait until half of election-park-timeout after the start.
+// HAProxy notices a long load within that time, and kvorum-tool does not give up yet.
 //
 // A node that waits for the others answers PING, because scripts wait for that before they start
 // the next node. Other commands wait for the reactor as in an election, and get -LOADING only after
@@ -83,6 +83,7 @@ class LoadingDoor {
     std::string setup;   // commands that have got OK, and are still to be executed
     uint8_t setup_count = 0;
     bool trusted = false;       // has sent the password, or needs none
+    bool was_refused = false;   // the rest of its pipeline must not wait and then run
     bool misses_setup = false;  // a command that sets up the connection was refused
   };
 
@@ -107,7 +108,7 @@ class LoadingDoor {
   [[nodiscard]] std::string LoadingReply() const;
   // How long the request waits for the reactor before it gets -LOADING.
   [[nodiscard]] std::optional<std::chrono::milliseconds> PatienceFor(
-      const resp::ParseResult& request) const;
+      const Client& client, const resp::ParseResult& request) const;
 
   std::atomic<bool> holds_commands_ = false;
   mutable std::mutex waits_for_mutex_;

@@ -99,7 +99,8 @@ class SlowStart(unittest.TestCase):
             clients = {command: self.connect() for command in expected}
             for command, client in clients.items():
                 client.send(command.split())
-            self.assertRaisesRegex(ReplyError, "^LOADING", self.connect(), "PING")
+            replies = self.connect().pipeline([("SET", "k", 1), ("MULTI",), ("INCR", "k"), ("EXEC",)])
+            self.assertEqual([reply.word for reply in replies], ["LOADING"] * 4)
         for command, client in clients.items():
             self.assertIn(expected[command], client.read())
 
