@@ -109,10 +109,14 @@ TEST_F(LargeScripts, TheEntryLimitsTheMemoryAndThePagesAreReturned) {
   EXPECT_TRUE(Eval(100, "return 1", kLeast).starts_with(kNoMemory));
   EXPECT_EQ(Eval(100, "return 1", kRoomy), ":1\r\n");
   std::vector<unsigned char> resident(kLeastLuaBytes / static_cast<size_t>(getpagesize()));
+  // Under qemu-user, mincore refuses pages that cannot be read.
+  void* const beyond = reinterpret_cast<void*>(LuaRegion::kAddress + kLeastLuaBytes);
+  ASSERT_EQ(mprotect(beyond, kLeastLuaBytes / 2, PROT_READ), 0);
   ASSERT_EQ(mincore(reinterpret_cast<void*>(LuaRegion::kAddress + kLeastLuaBytes / 2),
                     kLeastLuaBytes, resident.data()),
             0);
   EXPECT_EQ(std::ranges::count(resident, 1), 0);
+  EXPECT_EQ(mprotect(beyond, kLeastLuaBytes / 2, PROT_NONE), 0);
 }
 
 TEST_F(LargeScripts, EffectsBeyondTheHeadroomEndTheStreamForReplicas) {
