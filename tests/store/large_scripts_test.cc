@@ -4,6 +4,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "store/command/opcode.h"
 #include "store/lua/lua_meter.h"
 #include "store/lua/lua_region.h"
 #include "tests/store/fixture.h"
