@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Builds what the tests install: the newest release's package, and the image."""
+"""Builds what the tests install: the packages of releases, and the image."""
 import platform
 import re
 import shutil
@@ -13,19 +13,20 @@ from released_programs import released_program
 
 SOURCE = Path(__file__).resolve().parents[2]
 IMAGE = "kvorum-deploy-test"
+RELEASES = {"released": NEWEST, "0.5.0": "e113c4f"}  # by the name of the package's file
 PROGRAMS = ("kvorum-server", "kvorum-tool")
 
 
-def released_package(target: Path) -> None:
+def released_package(commit: str, target: Path) -> None:
     """That release's own packaging, with its programs copied instead of compiled."""
     with tempfile.TemporaryDirectory() as name:
         tree = Path(name)
-        run("git", "-C", SOURCE, "archive", "--output", tree / "source.tar", NEWEST)
+        run("git", "-C", SOURCE, "archive", "--output", tree / "source.tar", commit)
         run("tar", "-xf", tree / "source.tar", "-C", tree)
         run("cmake", "-S", tree, "--preset", "release", "-DKVORUM_TESTS=OFF", "-DKVORUM_BENCHMARKS=OFF")
         build = tree / "build/release"
         (build / "bin").mkdir(exist_ok=True)
-        programs = [shutil.copy(released_program(NEWEST, name, tree), build / "bin" / name) for name in PROGRAMS]
+        programs = [shutil.copy(released_program(commit, name, tree), build / "bin" / name) for name in PROGRAMS]
         run(tree / "scripts/package-manual", *programs, tree / "deploy/kvorum.conf", build / "manual")
         script = tree / "scripts/package"
         lines = script.read_text().splitlines(keepends=True)

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The Debian package under systemd."""
+from kvorum_releases import COMMITS, NEWEST
 from machine_case import MachineCase
 from machines import Guest
 
@@ -45,10 +46,23 @@ class Package(MachineCase):
             install_package new
             has_key""")
 
+    def test_upgrade_from_the_newest_release_and_back(self) -> None:
+        self.sh(f"""
+            install_package released
+            echo 'feature-level-max {COMMITS[NEWEST]}' >>$conf  # for the rollback
+            soon prints OK redis-cli set key kept
+            edited=$(md5sum $conf)
+            install_package new
+            has_key
+            prints "$(kvorum-server --version)" /proc/$(systemctl show --property MainPID --value kvorum)/exe --version
+            apt-get install -qy --allow-downgrades "$share/released.deb"
+            prints "$edited" md5sum $conf
+            has_key""")
+
     # The unit of that release overrides dir.
     def test_upgrade_keeps_an_edited_file_and_the_data(self) -> None:
         self.sh("""
-            install_package released
+            install_package 0.5.0
             sed -i "s|^dir .*|dir $moved|" $conf
             echo 'feature-level-max 10' >>$conf  # for the rollback
             systemctl restart kvorum
@@ -71,7 +85,7 @@ class Package(MachineCase):
             systemctl start kvorum
             has_key
 
-            apt-get install -qy --allow-downgrades "$share/released.deb"
+            apt-get install -qy --allow-downgrades "$share/0.5.0.deb"
             prints "$edited" md5sum $conf
             has_key""")
 

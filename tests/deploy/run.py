@@ -53,7 +53,9 @@ def main() -> int:
     local = {case for case in cases if not options.guest and runs_here[case]()}
     if Package in cases:
         shutil.copy(next(artifacts.SOURCE.glob("build/kvorum_*.deb")), SHARE / "new.deb")
-        artifacts.released_package(SHARE / "released.deb")
+        subprocess.run([artifacts.SOURCE / "scripts/build-released", *artifacts.RELEASES.values()], check=True)
+        for name, commit in artifacts.RELEASES.items():
+            artifacts.released_package(commit, SHARE / f"{name}.deb")
     if Image in cases:
         share_compose()
         print("building the image", flush=True)
