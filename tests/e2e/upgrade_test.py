@@ -249,7 +249,7 @@ class Upgrade:
             self.assertIn("this node was not taken in", said)
             self.assertIn(f"feature level {LEVEL} is in force, which Kvorum {RELEASE}", said)
             leader = cluster.wait_for_leader()
-            self.assertIn("a node is not taken in", cluster.log_tail(leader, 50))
+            wait_until(lambda: "a node is not taken in" in cluster.log_tail(leader, 50), "the logged refusal")
             # A member of an older release stops and names the release that it needs.
             victim = cluster.wait_for_follower()
             cluster.snapshot(victim)
