@@ -8,7 +8,7 @@ import sys
 import unittest
 
 from kvorum_cluster import Cluster, ReplyError, wait_until
-from kvorum_groups import Groups, key_in
+from kvorum_groups import Groups, fields_of, key_in
 
 SERVER = None
 DATA_LIMIT = 764 << 20
@@ -87,10 +87,12 @@ class Limits(unittest.TestCase):
             with cluster.client(follower, proxy=True, timeout=60) as other:
                 self.assertEqual(other("DBSIZE"), 3000)
             cluster.terminate(follower)
+            missed = info(client, "kvorum_applied_index") + 1
             self.assertEqual({str(reply) for reply in self.fill(client, 10_000)}, {"OK", HARD})
             client("DEL", 0)
             client("SAVE")
             saved = info(client, "kvorum_snapshot_index")
+            wait_until(lambda: fields_of(client("RAFT", "INFO"))["log_first_index"] > missed, "the compaction")
             cluster.start(follower)
             # The follower drops its keys for the load. No stale read may see that.
             with wait_until(lambda: cluster.client(follower, timeout=60), "the follower") as reader:

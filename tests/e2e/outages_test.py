@@ -192,8 +192,11 @@ class Outages(unittest.TestCase):
     def test_snapshot_transfer(self):
         self.configure([self.leader], "snapshot-rate", "100kb")
         self.cluster.kill(self.follower)
+        missed = self.cluster.info(self.leader)["applied_index"] + 1
         self.fill(4)
         self.cluster.ask(self.leader, "SAVE")
+        # The leader keeps a member's entries until it has been silent for an election timeout.
+        wait_until(lambda: self.cluster.info(self.leader)["log_first_index"] > missed, "the compaction")
         self.cluster.start(self.follower)
         wait_until(lambda: "snapshot" in self.cluster.page(self.follower, "/readyz")[1], "the transfer")
         self.expect(2, "NodeCatchingUp*")
