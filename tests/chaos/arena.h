@@ -35,6 +35,7 @@ class Arena {
   e2e::TestCluster& cluster() { return cluster_; }
   Proxy& proxy() { return proxy_; }
   DiskControl& disk(int node) { return *disks_.at(node); }
+  [[nodiscard]] std::string JournalOf(int node) const;
   [[nodiscard]] std::vector<int> Nodes() const;
   [[nodiscard]] std::vector<int> Running() const;
   [[nodiscard]] bool Stopped(int node) const { return stopped_.contains(node); }
@@ -97,7 +98,6 @@ class Arena {
   void MakeDisk(int node);
   void Reap();
   [[nodiscard]] bool Excused(int node, int status) const;
-  [[nodiscard]] std::string JournalOf(int node) const;
 
   e2e::TestCluster cluster_;
   Rng random_;

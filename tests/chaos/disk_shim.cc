@@ -240,12 +240,27 @@ class Shim {
     std::free(pages);
   }
 
+  // An earlier process may have been killed in the middle of a record, before it made the change.
+  static void DropTornRecord(int journal, bool has_names) {
+    const off_t size = lseek(journal, 0, SEEK_END);
+    off_t whole = 0;
+    FileRecord record;
+    while (RealRead(journal, &record, sizeof(record), whole) == sizeof(record)) {
+      const auto bytes =
+          static_cast<off_t>(has_names ? sizeof(NameRecord) : sizeof(record) + record.kept);
+      if (whole + bytes > size) break;
+      whole += bytes;
+    }
+    RealTruncate(journal, whole);
+  }
+
   // Journals stay open, because a node may rename or remove a file when it has no descriptor left.
   int Journal(const std::string& name) {
     const auto [found, fresh] = journals_.try_emplace(name, -1);
     if (fresh) {
       const std::string path = journal_ + "/" + name;
       found->second = RealOpen(path.c_str(), O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC);
+      DropTornRecord(found->second, name.starts_with("dir-"));
     }
     return found->second;
   }

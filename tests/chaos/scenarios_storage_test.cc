@@ -154,6 +154,28 @@ TEST_F(Storage, Scenario66_AHarnessThatCannotFailProvesNothing) {
   EXPECT_EQ(Ask(1, {"GET", "k"}), "1");
 }
 
+TEST_F(Storage, Scenario66_TheHarnessIgnoresJournalRecordsThatAKillHasTorn) {
+  Start(1, {"--wal-segment-size", "1mb"});
+  ASSERT_EQ(Ask(1, {"SET", "k", "1"}), "OK");
+  arena_->Kill({1});
+  const auto segment = [&] {
+    std::ifstream file(Wal(1) + "/wal-0000000000000001.log");
+    return std::string(std::istreambuf_iterator<char>(file), {});
+  };
+  const std::string synced = segment();
+  const FileRecord torn{.kept = 100};
+  for (const auto& file : std::filesystem::directory_iterator(arena_->JournalOf(1))) {
+    if (file.file_size() > 0) continue;
+    std::ofstream(file.path()).write(reinterpret_cast<const char*>(&torn), sizeof(torn));
+  }
+  arena_->disk(1).lying_syncs = 1;
+  arena_->Launch(1);
+  ASSERT_TRUE(arena_->WaitUntilServing());
+  EXPECT_TRUE(segment() != synced);
+  arena_->LosePower({1}, {});
+  EXPECT_TRUE(segment() == synced);
+}
+
 TEST_F(Storage, Scenario68_BitFlipInsideTheLogOfOneNode) {
   Start(3);
   Write(40);
