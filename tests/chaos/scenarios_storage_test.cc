@@ -16,11 +16,14 @@ namespace {
 class Storage : public Scenario {
  protected:
   std::string Wal(int node) { return arena_->cluster().DataOf(node) + "/wal"; }
+  // Every disk syncs the first SET before it gets the others. A slow follower could otherwise store
+  // all entries in one write, and corruption of that write would look like a torn tail.
   void Write(int count) {
     for (int i = 0; i < count; ++i) {
       ASSERT_EQ(AskProxy(1 + i % arena_->size(), {"SET", "w" + std::to_string(i), "v"}), "OK");
+      if (i > 0 && i < count - 1) continue;
+      ASSERT_TRUE(arena_->WaitUntilLevel());
     }
-    ASSERT_TRUE(arena_->WaitUntilLevel());  // every disk has them
   }
   int ExitCode(int node) {
     std::optional<int> status;
