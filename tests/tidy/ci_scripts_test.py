@@ -82,7 +82,7 @@ class Qualify(Repository):
 
     def test_failed_and_skipped_checks_are_no_pass_and_run_again(self):
         code, ran, results = self.qualify(cases="tsan) exit 1;; compat) echo 'OK (skipped=2)';;")
-        self.assertEqual((code, len(ran), results), (1, 21, {"tsan": "FAILED", "compat": "skipped cases"}))
+        self.assertEqual((code, len(ran), results), (1, 23, {"tsan": "FAILED", "compat": "skipped cases"}))
         self.assertEqual(self.qualify(), (0, ["tsan", "compat"], {}))
         self.assertEqual(self.qualify("fuzz"), (0, ["fuzz"], {}))
 
