@@ -5,6 +5,7 @@
 Both get the same requests (ageing.py). Now and then a follower stands still until it needs a snapshot. At
 the end, 95 % of the keys are deleted. Another client measures Kvorum's latency with and without
 defragmentation. Both clients use a proxy port. With systemd or as root, each process runs under a cgroup limit.
+Each phase is printed to standard error, and the summary to standard output.
 
 Exit code 1: a request has failed, a process has died, or Kvorum has exceeded a bound of
 docs/reference/consistency.md.
@@ -145,7 +146,7 @@ def soak(arguments: argparse.Namespace, ours: Shard, theirs: Any, errors: Counte
     cache = AgeingCache(arguments.maxmemory * MIB, arguments.seed)
     peaks, latencies = [], []
     print("| phase | values, bytes | written, x `maxmemory` | Kvorum: peak, MiB | Valkey: peak, MiB |\n"
-          "|---|---|---|---|---|")
+          "|---|---|---|---|---|", file=sys.stderr)
     with ProcessPoolExecutor(1, multiprocessing.get_context("spawn")) as prober:
         for number in range(round(arguments.minutes * 60 / arguments.phase)):
             phase = Phase.numbered(number, round((time.time() + arguments.phase) * 1000))
@@ -160,13 +161,14 @@ def soak(arguments: argparse.Namespace, ours: Shard, theirs: Any, errors: Counte
                 raise ChildProcessError("a node has died")
             peaks.append((take_peak_mib(ours), take_peak_mib(theirs)))
             print(f"| {number + 1} | {phase.value_bytes}{', expiring' if phase.expires_at_ms else ''} | "
-                  f"{cache.written / cache.maxmemory:.1f} | {peaks[-1][0]:.0f} | {peaks[-1][1]:.0f} |", flush=True)
+                  f"{cache.written / cache.maxmemory:.1f} | {peaks[-1][0]:.0f} | {peaks[-1][1]:.0f} |", file=sys.stderr)
     for port in (ours.port, theirs.port):
         delete_most(port)
     time.sleep(arguments.phase)
     our_peak, their_peak = (max(column) for column in zip(*peaks, strict=True))
     our_end, data = max(ours.rss_mib()), used(ours.leader()) / MIB
-    print(f"\nPeak: Kvorum {our_peak:.0f} MiB, Valkey {their_peak:.0f} MiB ({our_peak / their_peak:.2f}). "
+    print(f"The clients wrote {cache.written / cache.maxmemory:.0f} times `maxmemory`.\n"
+          f"Peak: Kvorum {our_peak:.0f} MiB, Valkey {their_peak:.0f} MiB ({our_peak / their_peak:.2f}). "
           f"After the deletes: Kvorum {our_end:.0f} MiB for {data:.0f} MiB of data, "
           f"Valkey {max(theirs.rss_mib()):.0f} MiB.\n{latency_line(latencies)}")
     return bool(our_peak <= 1.4 * arguments.maxmemory + CONSTANT_MIB and our_end <= 1.25 * data + CONSTANT_MIB)
