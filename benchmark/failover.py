@@ -274,7 +274,7 @@ def main():
         print(f"| {number.name} | {name} | {statistics.median(times):.1f} | {max(times):.1f} | {errors:.1f} | {lost} |",
               flush=True)
         if number == KILL:
-            pictured[name.replace("`", "")] = statistics.median(times)
+            pictured[name.replace("`", "")] = round(statistics.median(times), 1)  # as in the table
     if pictured and not ARGUMENTS.only:
         picture.remember("failover", pictured, commit())
 

@@ -22,7 +22,7 @@ from side_by_side import ROOT, commit
 
 FIGURES = ("per_s", "p50", "p99", "cpu")
 # In the README's picture. Their writes are on a disk before they are answered.
-PICTURED = ("kvorum-3", "redis7-always", "redis8-waitaof", "valkey-waitaof")
+PICTURED = ("kvorum-3", "valkey-always", "roofline", "redis8-waitaof", "valkey-waitaof")
 
 
 def parse(argv):
@@ -136,10 +136,10 @@ def draw_picture(systems: list[Peer], rounds: list[list[dict[str, float]]]) -> N
     found = {peer.name: (peer.title, figures) for peer, figures in zip(systems, rounds, strict=True)}
     if not set(PICTURED) <= set(found):
         return
-    _, redis = found["redis7-always"]
+    _, valkey = found["valkey-always"]
     values = {}
     for title, figures in (found[name] for name in PICTURED):
-        ratios = (ours["per_s"] / theirs["per_s"] for ours, theirs in zip(figures, redis, strict=True))
+        ratios = (ours["per_s"] / theirs["per_s"] for ours, theirs in zip(figures, valkey, strict=True))
         values[title] = round(statistics.median(ratios), 2)
     picture.remember("writes", values, commit())
 

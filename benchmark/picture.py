@@ -15,7 +15,7 @@ PICTURE = os.path.join(HERE, "..", "docs", "beside-others.svg")
 # What the two panels say, and how a value is written.
 PANELS = (("failover", "Milliseconds without an acknowledged write after kill -9 of the leader", "less is better",
            "{:.0f}"),
-          ("writes", "SETs a second, 50 clients, each on a disk before its reply", "1.0 = one Redis", "{:.2f}"))
+          ("writes", "SETs a second, 50 clients, each on a disk before its reply", "1.0 = one Valkey", "{:.2f}"))
 
 
 def remember(kind, values, commit):
