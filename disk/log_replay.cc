@@ -45,7 +45,8 @@ const char* LogReplay::Apply(const Record& record) {
 const char* LogReplay::ApplyEntry(const Record& record) {
   if (record.index <= log_.base.index) return "an entry below the start of the log";
   if (record.index > log_.last_index + 1) return "entries are missing before this one";
-  if (const std::optional<Term> before = log_.TermAt(record.index - 1); before > record.term) {
+  // The previous entry may be in a segment that is gone. Its term is at least that of the base.
+  if (log_.TermAt(record.index - 1).value_or(log_.base.term) > record.term) {
     return "an entry whose term is below the one before it";
   }
   std::vector<raft::Entry>& configurations = log_.configurations;

@@ -364,6 +364,24 @@ TEST(Rot, AHeaderThatContradictsItselfIsDamaged) {
   EXPECT_FALSE(DecodeHeader(EncodeHeader(header), &read)) << "ends before its base";
 }
 
+TEST(Rot, AnEntryAfterOneOfUnknownTermHasAtLeastTheTermOfTheBase) {
+  const auto replace_last_entry = [](uint64_t term) {
+    SegmentHeader oldest;
+    oldest.base = MetaAt(4, 3);
+    oldest.last_index = Index(6);
+    oldest.last_term = Term(5);
+    LogReplay log;
+    log.Start(oldest);
+    Record entry;
+    entry.type = RecordType::kEntry;
+    entry.index = Index(6);
+    entry.term = Term(term);
+    return log.Apply(entry);
+  };
+  EXPECT_STREQ(replace_last_entry(2), "an entry whose term is below the one before it");
+  EXPECT_EQ(replace_last_entry(3), nullptr);
+}
+
 // The oldest segment begins behind its base, so only limits are known for the terms between.
 TEST(Rot, ABaseWhoseTermIsNotKnownFitsBetweenItsNeighbors) {
   const auto replay = [](uint64_t index, uint64_t term) {
