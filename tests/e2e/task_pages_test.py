@@ -6,6 +6,7 @@ Follows task pages of the manual on the cluster of kvorum-tool init --tls. Needs
 import re
 import shutil
 import sys
+import time
 import unittest
 from pathlib import Path
 
@@ -16,6 +17,10 @@ from redis_server import Redis
 
 SERVER = Path(sys.argv.pop(1)).resolve()
 INIT, CHECK = recipe("operate/install.md", "Install a cluster")
+
+
+def archive_index(client: Client) -> int:
+    return int(client("INFO", "persistence").split(b"archive_index:")[1].split()[0])
 
 
 class Tasks(unittest.TestCase):
@@ -179,6 +184,36 @@ class Tasks(unittest.TestCase):
         self.restore(new, backup, "recover/new-machines.md", "Restore on new machines")
         new.run(CHECK)
         self.assertEqual(old.send("GET", "key"), b"later")
+
+    def test_new_machines_get_all_that_was_archived(self) -> None:
+        for shards, more in (1, ""), (2, " kv4.example kv5.example kv6.example --shards 2"):
+            with self.subTest(shards=shards), Site(SERVER) as old, Site(SERVER) as new:
+                archive = old.folder / "archive"
+                self.archive_and_lose(old, more, archive)
+                new.run(INIT)
+                restore, resume = recipe("recover/new-machines.md", "Use the archive")
+                restore = restore.replace("2026-12-23 10:41:07", time.strftime("%F %T", time.gmtime(time.time() + 60)))
+                for config in new.configs.values():
+                    line = restore.replace("/archive", str(archive)).replace("/etc/kvorum/kvorum.conf", str(config))
+                    self.assertEqual(new.run(line).count("have no write after"), shards)
+                new.start(*new.configs)
+                wait_until(lambda: new.run(f"{CHECK} || true").count("key expiry is paused") == 3, "all nodes")
+                new.run(resume)
+                new.shards("id")
+                self.assertEqual(new.send("EXISTS", *range(20)), 20)
+
+    def archive_and_lose(self, site: Site, more: str, archive: Path) -> None:
+        site.extra += f"archive-dir {archive}\narchive-interval 50\n"
+        site.run(INIT + more)
+        site.start(*site.configs)
+        site.shards("id")
+        for number in range(20):
+            site.send("SET", number, 1)
+        for machine in site.running:
+            committed = site.info(machine)["commit_index"]
+            with site.connect(site.ports[machine]) as client:
+                wait_until(lambda c=client, index=committed: archive_index(c) >= index, "the archive")
+        site.kill(*site.running)
 
 
 if __name__ == "__main__":
