@@ -9,6 +9,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+from pathlib import Path
 
 from command_lines import ALWAYS, kvorum_command, redis_command
 
@@ -20,6 +21,7 @@ from kvorum_tls import Authority  # noqa: E402
 PAGE_BYTES = os.sysconf("SC_PAGE_SIZE")
 TICKS_PER_S = os.sysconf("SC_CLK_TCK")
 SERVE_S = 600.0  # a start that loads much data
+LOG_TAIL_CHARS = 2000
 
 
 def ask(port, *argv):
@@ -77,7 +79,13 @@ class System:
 
     def serve(self, serving, pause=0.02):
         self.serving = serving
-        self.port = wait_until(serving, "a server that serves", SERVE_S, pause)
+        self.port = wait_until(lambda: serving() or self.check_running(), "a server that serves", SERVE_S, pause)
+
+    def check_running(self) -> None:
+        for number, process in enumerate(self.processes):
+            if process.poll() is not None:
+                log = Path(self.folder, f"{number}.log").read_text(errors="replace")
+                raise RuntimeError(f"a server has exited with code {process.returncode}:\n{log[-LOG_TAIL_CHARS:]}")
 
     def pids(self):
         """The started processes and their children."""

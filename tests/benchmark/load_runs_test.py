@@ -9,6 +9,7 @@ import sys
 import tempfile
 import threading
 import unittest
+from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
 from kvorum_cluster import Client, ReplyError, die_with_parent, free_port, wait_until  # noqa: E402
@@ -199,6 +200,14 @@ class ProgramsTest(unittest.TestCase):
         said = self.run_tiny("in_turn.py", "kvorum-1", os.path.join(FOLDER, "kvorum-server"),
                              "--loads", "transaction,queue,channel", "--rounds", "1", "--duration", "0.1", "--keys", "500")
         self.assertEqual(said.count("processor time"), 3 * 2, said)
+
+    def test_a_server_that_exits_ends_the_run_with_its_message(self):
+        with tempfile.TemporaryDirectory() as folder:
+            server = Path(folder, "server")
+            server.write_text("#!/bin/sh\necho cannot start here\nexit 3\n")
+            server.chmod(0o755)
+            with self.assertRaisesRegex(AssertionError, "exited with code 3:\ncannot start here"):
+                self.run_tiny("in_turn.py", "kvorum-1", server, "--loads", "get-50", "--keys", "500")
 
     def test_full(self):
         said = self.run_tiny("full.py", "--keys", "20000", "--rate", "200", "--duration", "0.3", "--rounds", "1",
