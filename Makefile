@@ -103,7 +103,7 @@ bench-large:    ##bench memory at 10M keys and 10,000 connections: ARGS="--keys 
 bench-size:     ##bench mappings, pauses, snapshot and start of a node of 1.5 and 15 GB: ARGS="--gigabytes 1.5"
 	@benchmark/run node_size $(ARGS)
 
-bench-cache:    ##bench cache misses on recorded traces, compared with Valkey: ARGS="--traces FOLDER"
+bench-cache:    ##bench cache misses on recorded traces, compared with Valkey: ARGS="--traces FOLDER --valkey PROGRAM"
 	@scripts/install-packages build bench
 	@benchmark/run cache $(ARGS)
 
@@ -111,7 +111,7 @@ bench-full:     ##bench cost of eviction for writes: ARGS="--nodes 3"
 	@scripts/install-packages build bench
 	@benchmark/run full $(ARGS)
 
-bench-soak:     ##bench the memory of a cache that ages for an hour, beside Valkey: ARGS="--minutes 10"
+bench-soak:     ##bench the memory of a cache that ages for an hour: ARGS="--valkey PROGRAM --minutes 10"
 	@scripts/install-packages build bench
 	@benchmark/run soak $(ARGS)
 

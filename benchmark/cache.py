@@ -145,7 +145,7 @@ def parse_options() -> argparse.Namespace:
     add("--equal-rss", action="store_true")
     add("--keys", type=int, default=3_000_000, help="distinct keys, with --equal-rss (%(default)s)")
     add("--bin", type=Path, default=Path(ROOT, "build/release/bin"), help="folder of the programs")
-    add("--valkey", type=os.path.abspath, help="path of a valkey-server; default: the newest")
+    add("--valkey", type=os.path.abspath, help="path of a valkey-server; default with --equal-rss: the newest")
     add("--folder", default=os.path.join(ROOT, "build/bench"), help="for Valkey, and for data without /dev/shm")
     options = parser.parse_args()
     if options.cache_keys < 100 or options.rounds < 1:
@@ -166,9 +166,11 @@ def main() -> None:
     traces = read_traces(options)
     servers = {"Kvorum": ours}
     if not options.without_valkey and not options.deployment:
-        valkey = valkey_command(options)
+        if not options.valkey:
+            sys.exit("Pass --without-valkey, or --valkey with a build that can use libfaketime, like conda-forge's.")
+        valkey = [options.valkey]
         # The histograms of the calibration's own commands would count as used memory.
-        theirs = functools.partial(redis, [*fast_clock.launcher(), *valkey], "--latency-tracking", "no")
+        theirs = functools.partial(redis, fast_clock.command(valkey), "--latency-tracking", "no")
         with contextlib.closing(theirs()(options.data)) as system:
             fast_clock.check(system.port)
         servers[f"Valkey {newer_servers.version(valkey)}"] = theirs

@@ -208,7 +208,8 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--bin", default=os.path.join(ROOT, "build/release/bin"), help="folder of the programs")
     parser.add_argument("--folder", default=os.path.join(ROOT, "build/bench"), help="where data goes")
-    parser.add_argument("--valkey", type=os.path.abspath, help="path of a valkey-server; default: the newest")
+    parser.add_argument("--valkey", type=os.path.abspath, required=True,
+                        help="path of a valkey-server that can defragment, as conda-forge's can and Debian's cannot")
     parser.add_argument("--minutes", type=float, default=60)
     parser.add_argument("--phase", type=float, default=40, help="seconds with one size of values")
     parser.add_argument("--rate", type=float, default=100, help="batches a second, at most")
@@ -218,7 +219,7 @@ def main() -> int:
     parser.add_argument("option", nargs="*", help="for kvorum-server, after --")
     arguments = parser.parse_args()
     os.makedirs(arguments.folder, exist_ok=True)
-    valkey = [arguments.valkey] if arguments.valkey else newer_servers.valkey_or_exit(arguments.folder)
+    valkey = [arguments.valkey]
     limit = arguments.limit or round(1.4 * arguments.maxmemory + 128)
     cache = ("--maxmemory", f"{arguments.maxmemory}mb", "--maxmemory-policy", "allkeys-lru")
     server = os.path.join(os.path.abspath(arguments.bin), "kvorum-server")
