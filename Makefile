@@ -153,8 +153,8 @@ bench-tls:      ##bench TLS costs, the cluster of `init --tls` behind HAProxy, a
 
 bench-page:     ##bench measure the generated tables of benchmark/README.md again; needs root and make optimized
 	@scripts/install-packages build bench compat distance
-	@OPTIMIZED=$(or $(OPTIMIZED),yes) benchmark/run page $(ARGS)
-	@scripts/copy-figures
+	@OPTIMIZED=no scripts/build release server && install -D -t build/ordinary build/release/bin/kvorum-server
+	@OPTIMIZED=$(or $(OPTIMIZED),yes) benchmark/run page $(ARGS); result=$$?; scripts/copy-figures && exit $$result
 
 failover:       ##bench failover time, compared with etcd, Sentinel and Cluster: TRIALS=20
 	@scripts/install-packages build bench
