@@ -170,5 +170,9 @@ class LikeRelease05(LikeTheNewestRelease):
     commit = "e113c4f"
 
 
+class LikeRelease06(LikeTheNewestRelease):
+    commit = "8ebda99"
+
+
 if __name__ == "__main__":
     unittest.main(verbosity=2)

@@ -193,6 +193,10 @@ class FromRelease06(ShardedUpgrade, unittest.TestCase):
     commit = "8ebda99"
 
 
+class FromRelease07(ShardedUpgrade, unittest.TestCase):
+    commit = "c117069"
+
+
 if __name__ == "__main__":
     NEW = os.path.abspath(sys.argv.pop(1))
     unittest.main(verbosity=2)

@@ -402,6 +402,10 @@ class FromRelease06(Upgrade, unittest.TestCase):
     unbounded = UNBOUNDED
 
 
+class FromRelease07(FromRelease06):
+    commit = "c117069"
+
+
 if __name__ == "__main__":
     NEW = os.path.abspath(sys.argv.pop(1))
     unittest.main(verbosity=2)
