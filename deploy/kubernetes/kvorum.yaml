@@ -93,7 +93,7 @@ spec:
             matchLabels: {app: kvorum}
       containers:
         - name: kvorum
-          image: "kvorum:0.7.0"
+          image: "kvorum:0.8.0"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
