@@ -9,10 +9,14 @@ import django
 from common import Number, fail, repeat, succeed
 from django.conf import settings
 from django.core.cache import cache
+from redis.backoff import ConstantBackoff
+from redis.retry import Retry
 
 settings.configure(
     CACHES={"default": {"BACKEND": "django_redis.cache.RedisCache",
-                        "LOCATION": f"redis://127.0.0.1:{sys.argv[2]}/0"}},
+                        "LOCATION": f"redis://127.0.0.1:{sys.argv[2]}/0",
+                        # As in docs/develop/client-settings.md.
+                        "OPTIONS": {"CONNECTION_POOL_KWARGS": {"retry": Retry(ConstantBackoff(0.1), 3)}}}},
     SESSION_ENGINE="django.contrib.sessions.backends.cache")
 django.setup()
 SessionStore = import_module(settings.SESSION_ENGINE).SessionStore
