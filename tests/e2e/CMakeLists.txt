@@ -69,6 +69,9 @@ kvorum_e2e(later_changes_test proxy_protocol_test single_node_test stopping_test
 kvorum_e2e(list_skips_test slow_scrapes_test)
 kvorum_cpu_bound(deploy_test division_test import_test recipes_test released_scripts_test)
 
+add_test(NAME celery_trace_test COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/compat/celery_trace_test.py)
+set_tests_properties(celery_trace_test PROPERTIES TIMEOUT 60 LABELS e2e)
+
 # The refusals of users, beside those of Redis.
 add_test(NAME judge_rights COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/judge/rights_test.py
   $<TARGET_FILE:kvorum-server>)
