@@ -17,7 +17,7 @@ import newer_servers
 from side_by_side import ROOT, commit
 
 PAGE = Path(ROOT, "benchmark/README.md")
-MEASUREMENT = re.compile(r"```\nbenchmark/run (?P<command>[^`]+?)\n```\n"
+MEASUREMENT = re.compile(r"(?:<!-- measures: (?P<code>[^>]*) -->\n)?```\nbenchmark/run (?P<command>[^`]+?)\n```\n"
                          r"Output at commit (?P<commit>[\w, ]+):\n(?P<output>.*?)<!-- end -->", re.DOTALL)
 # Some programs begin with a paragraph that the page has in its own words.
 PREAMBLE = re.compile(r"\A(Kvorum at commit|\d+ trials each).*?\n\n", re.DOTALL)
@@ -29,6 +29,17 @@ def run(command: str) -> str:
     if not Path(ROOT, "benchmark", program, "__main__.py").exists():
         program += ".py"
     return subprocess.check_output([sys.executable, f"benchmark/{program}", *arguments], cwd=ROOT, text=True)
+
+
+def is_due(measurement: re.Match[str], root: Path) -> bool:
+    """Whether a release measures it again. The code of a table is its program, and the paths that it names."""
+    if measurement["code"] == "headline":
+        return True
+    program = measurement["command"].split()[0]
+    paths = [f"benchmark/{program}.py", f"benchmark/{program}", *measurement["code"].split(), ":!*.md"]
+    since = measurement["commit"].partition(",")[0]
+    # It also fails for a commit that this clone lacks.
+    return subprocess.run(["git", "diff", "--quiet", since, "--", *paths], cwd=root, check=False).returncode != 0
 
 
 def as_markdown(output: str) -> str:
@@ -56,11 +67,18 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--resume", action="store_true", help="keep the outputs of these programs")
     parser.add_argument("--only", default="", help="run only the commands that match this regular expression")
+    parser.add_argument("--release", action="store_true",
+                        help="run only the commands of the headline, and those whose code has changed")
+    parser.add_argument("--list", action="store_true", help="print the commands instead of running them")
     options = parser.parse_args()
-    newer_servers.valkey_or_exit(Path(ROOT, "build/bench"))  # in_turn.py does not fetch them
     label = commit() + (", optimized build" if os.environ.get("OPTIMIZED") == "yes" else "")
     commands = [found["command"] for found in MEASUREMENT.finditer(PAGE.read_text("utf-8"))
-                if re.search(options.only, found["command"]) and not (options.resume and found["commit"] == label)]
+                if re.search(options.only, found["command"]) and not (options.resume and found["commit"] == label)
+                and (not options.release or is_due(found, Path(ROOT)))]
+    if options.list:
+        print(*commands, sep="\n")
+        return
+    newer_servers.valkey_or_exit(Path(ROOT, "build/bench"))  # in_turn.py does not fetch them
     if failed := renew(PAGE, commands, label, run):
         sys.exit("\n  ".join(["These commands have failed:", *failed]))
 

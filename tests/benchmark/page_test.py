@@ -45,5 +45,38 @@ class Renewal(unittest.TestCase):
         self.assertEqual(self.page.read_text(), block("added") + block("first", "new", f"\n{TABLE}\n"))
 
 
+class Release(unittest.TestCase):
+    def setUp(self):
+        self.root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for name in "benchmark/first.py", "raft/core.cc", "raft/README.md", "store/keys.cc":
+            (self.root / name).parent.mkdir(exist_ok=True)
+            (self.root / name).touch()
+        subprocess.run("git init -q && git add . && git -c user.name=Test -c user.email=test@example.org commit -qm a",
+                       shell=True, cwd=self.root, check=True)
+
+    def is_due(self, code, label="HEAD, optimized build"):
+        text = block("first --rounds 3", label).replace("```", f"<!-- measures: {code} -->\n```", 1)
+        return page.is_due(page.MEASUREMENT.search(text), self.root)
+
+    def test_a_table_is_due_if_its_code_or_its_program_has_changed(self):
+        changes = {"store/keys.cc": False, "raft/README.md": False, "raft/core.cc": True, "benchmark/first.py": True}
+        for name, due in changes.items():
+            (self.root / name).write_text("changed")
+            self.assertEqual(self.is_due("disk raft"), due, name)
+            (self.root / name).write_text("")
+
+    def test_the_headline_and_a_table_of_an_unknown_commit_are_always_due(self):
+        self.assertTrue(self.is_due("headline"))
+        self.assertTrue(self.is_due("raft", "unknown"))
+
+    def test_each_table_of_the_page_names_code_that_exists(self):
+        measurements = list(page.MEASUREMENT.finditer(page.PAGE.read_text()))
+        self.assertEqual(len(measurements), page.PAGE.read_text().count("Output at commit"))
+        for found in measurements:
+            self.assertTrue(found["code"], found["command"])
+            for name in set(found["code"].split()) - {"headline"}:
+                self.assertTrue(Path(page.ROOT, name).exists(), name)
+
+
 if __name__ == "__main__":
     unittest.main()
