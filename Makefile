@@ -55,8 +55,8 @@ test-all:       ## make test, the remaining seeds and the extended tests
 precheck:       ## format, source rules, lint of new code and generated pages: SINCE=commit
 	@scripts/precheck $(SINCE)
 
-ci:             ## static checks, then make test, the extended tests, chaos-scenarios, monitoring and asan
-	@scripts/ci
+ci:             ## what CI runs; only some of its steps: STEPS="static test extended asan"
+	@scripts/ci $(STEPS)
 
 format:         ## format the tracked C++ files with clang-format
 	@scripts/format
@@ -151,7 +151,7 @@ bench-tls:      ##bench TLS costs, the cluster of `init --tls` behind HAProxy, a
 	@scripts/install-packages build bench
 	@benchmark/run tls $(ARGS)
 
-bench-page:     ##bench measure the generated tables of benchmark/README.md again; needs root and make optimized
+bench-page:     ##bench measure the tables of benchmark/README.md again; ARGS=--release: the headline and what has changed; needs root and make optimized
 	@scripts/install-packages build bench compat distance
 	@OPTIMIZED=no scripts/build release server && install -D -t build/ordinary build/release/bin/kvorum-server
 	@OPTIMIZED=$(or $(OPTIMIZED),yes) benchmark/run page $(ARGS); result=$$?; scripts/copy-figures && exit $$result

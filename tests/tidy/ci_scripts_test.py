@@ -10,7 +10,7 @@ import unittest
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-STEPS = ("static-checks", "make", "build-released", "test", "ctest", "monitoring", "sanitize")
+STEPS = ("static-checks", "make", "build-released", "test", "sanitize")
 
 
 class Repository(unittest.TestCase):
@@ -30,6 +30,12 @@ class Repository(unittest.TestCase):
         path.write_text(f'#!/bin/sh\necho {name} >>"{self.root}/calls"\nexit {status}\n')
         path.chmod(0o755)
 
+    def commit(self, path, text=""):
+        (self.root / path).parent.mkdir(parents=True, exist_ok=True)
+        (self.root / path).write_text(text)
+        self.run_("git", "add", ".")
+        self.run_("git", "-c", "user.name=Test", "-c", "user.email=test@example.org", "commit", "-qm", path)
+
     def calls(self):
         return (self.root / "calls").read_text().split()
 
@@ -39,16 +45,16 @@ class Repository(unittest.TestCase):
 
 
 class Ci(Repository):
-    def run_ci(self, failing=None):
+    def run_ci(self, *steps, failing=None):
         (self.root / "calls").write_text("")
         for name in STEPS:
             self.stub(name, status=int(name == failing))
-        return self.run_("scripts/ci")
+        return self.run_("scripts/ci", *steps)
 
     def test_the_summary_has_the_cpu_time_of_each_step(self):
         done = self.run_ci()
         self.assertEqual(done.returncode, 0, done.stdout)
-        self.assertRegex(done.stdout, r"passed +make test +\d+ s +\d+ s of CPU")
+        self.assertRegex(done.stdout, r"passed +test: make test +\d+ s +\d+ s of CPU")
         self.assertRegex(done.stdout, r"total +\d+ s +\d+ s of CPU")
 
     def test_a_finding_ends_the_run_before_any_test(self):
@@ -63,46 +69,87 @@ class Ci(Repository):
                 self.assertRegex(done.stdout, r"FAILED +\w.* s of CPU")
                 self.assertEqual(set(self.calls()), {"install-packages", *STEPS})
 
+    def test_only_the_named_steps_run(self):
+        for steps, calls in ((["static"], {"static-checks"}), (["test"], {"make"}),
+                             (["asan", "extended"], {"sanitize", "build-released", "test"})):
+            self.assertEqual(self.run_ci(*steps).returncode, 0)
+            self.assertEqual(set(self.calls()), {"install-packages", *calls})
+
+    def test_an_unknown_step_runs_nothing(self):
+        done = self.run_ci("test", "chaos")
+        self.assertEqual((done.returncode, self.calls()), (1, []))
+        self.assertIn("static test extended asan", done.stdout)
+
 
 class Qualify(Repository):
     def setUp(self):
         super().setUp()
-        (self.root / ".gitignore").write_text("*\n!edited\n")
-        shutil.copy(ROOT / "CMakeLists.txt", self.root)
-        for name in "make", "build-released", "build-optimized":
+        self.commit(".gitignore", "/build\n/calls\n/ran\n/scripts\n")
+        self.commit("CMakeLists.txt", "project(kvorum VERSION 9.9.9 LANGUAGES C)")
+        for name in "make", "build", "build-released", "build-optimized", "sanitize":
             self.stub(name)
 
     def qualify(self, *checks, cases=""):
         """Returns the exit code, the targets that ran, and the results other than a pass."""
-        (self.scripts / "make").write_text(f'#!/bin/sh\necho "ran $1"\ncase $1 in {cases} esac\n')
-        done = self.run_("setsid", "--wait", "scripts/qualify", *checks)
-        rows = re.findall(r"^\| (\S+) \| \S+ \| (.*) \|$", done.stdout, re.M)[1:]
-        return (done.returncode, re.findall("^ran (.*)", done.stdout, re.M),
-                {check: result for check, result in rows if result != "passed"})
+        (self.root / "ran").write_text("")
+        (self.scripts / "make").write_text(f'#!/bin/sh\necho "$1" >>ran\ncase $1 in {cases} esac\n')
+        self.output = self.run_("setsid", "--wait", "scripts/qualify", *checks)
+        rows = re.findall(r"^\| (\S+) \| ([^|]*) \|.* \d+ \| \d+ \|$", self.output.stdout, re.M)
+        return (self.output.returncode, (self.root / "ran").read_text().split(),
+                {check: result.partition(":")[0] for check, result in rows if result not in ("passed", "not run")})
+
+    def commit_page(self, edit=lambda page: page):
+        self.commit("tests/qualified/9.9.9.md", edit((self.root / "build/qualify/9.9.9.md").read_text()))
 
     def test_failed_and_skipped_checks_are_no_pass_and_run_again(self):
         code, ran, results = self.qualify(cases="tsan) exit 1;; compat) echo 'OK (skipped=2)';;")
         self.assertEqual((code, len(ran), results), (1, 23, {"tsan": "FAILED", "compat": "skipped cases"}))
-        self.assertEqual(self.qualify(), (0, ["tsan", "compat"], {}))
+        self.commit("fix")
+        self.assertEqual(self.qualify(), (0, ["compat", "tsan"], {}))
         self.assertEqual(self.qualify("fuzz"), (0, ["fuzz"], {}))
+
+    def test_a_pass_keeps_the_earlier_failure_and_its_log(self):
+        self.qualify("tsan", cases="tsan) echo race; exit 1;;")
+        self.commit("fix")
+        self.assertEqual(self.qualify("tsan")[2], {})
+        self.assertRegex(self.output.stdout, r"\| tsan \| passed \| \w+ \| \d+ \| 2 \| 1 \|")
+        self.assertRegex(self.output.stdout, r"\| tsan \| 1 \| \w+ \| \d+ \| FAILED \| \|")
+        self.assertRegex(self.output.stdout, r"== tsan: passed, \d+ min")
+        self.assertEqual((self.root / "build/qualify/9.9.9/tsan.1.log").read_text(), "race\n")
+
+    def test_a_pass_without_a_change_is_a_finding_until_the_failure_has_a_cause(self):
+        self.qualify(cases="mutants) exit 1;;")
+        self.commit_page()
+        self.assertEqual(self.qualify(), (1, ["mutants"], {"mutants": "FINDING"}))
+        self.commit("unrelated")
+        self.assertEqual(self.qualify("mutants"), (1, ["mutants"], {"mutants": "FINDING"}))
+        self.commit_page(lambda page: page.replace("FAILED | |", "FAILED | The disk was full. |"))
+        self.assertEqual(self.qualify(), (0, [], {}))
+        self.assertEqual(self.output.stdout.count("The disk was full."), 1)
 
     def test_each_part_of_the_campaign_is_a_check(self):
         parts = re.findall(r"^part (\w+)", (ROOT / "scripts/campaign").read_text(), re.M)
         failed = self.qualify(cases="campaign) exit 1;;")[2]
-        self.assertEqual(list(failed), [f"campaign-{part}" for part in parts if part != "fuzz"])
+        self.assertCountEqual(failed, [f"campaign-{part}" for part in parts if part != "fuzz"])
+
+    def test_simulations_use_idle_time_and_the_benchmark_comes_last(self):
+        ran = self.qualify(cases="mutants | tsan) chrt -p $$ | grep -q IDLE && echo idle-$1 >>ran; true;;")[1]
+        self.assertEqual([target for target in ran if "idle" in target], ["idle-mutants"])
+        self.assertEqual(ran[-1], "bench-check")
 
     def test_it_resumes_at_the_interrupted_check(self):
         self.assertEqual(self.qualify(cases="cross) kill 0;;")[0], 130)
-        self.assertEqual(self.qualify(), (0, ["cross", "deploy-test", "bench-check"], {}))
+        code, ran, _ = self.qualify()
+        timed = [target for target in ran if target not in ("campaign", "mutants")]
+        self.assertEqual((code, timed), (0, ["cross", "deploy-test", "bench-check"]))
 
-    def test_another_clone_resumes_from_the_committed_table(self):
+    def test_another_clone_resumes_from_the_committed_page(self):
         self.qualify(cases="cross) exit 1;;")
-        (results,) = (self.root / "build/qualify").iterdir()
-        table = self.root / f"tests/qualified/{results.name}.md"
-        table.parent.mkdir(parents=True)
-        table.write_text(self.run_("scripts/qualify").stdout)
-        shutil.rmtree(results)
+        self.commit_page()
+        self.commit("fix")
+        shutil.rmtree(self.root / "build")
         self.assertEqual(self.qualify(), (0, ["cross"], {}))
+        self.assertRegex(self.output.stdout, r"\| cross \| passed .* 2 \| 1 \|")
         self.assertEqual(self.qualify("fuzz", cases="fuzz) exit 1;;"), (1, ["fuzz"], {"fuzz": "FAILED"}))
 
     def test_a_result_belongs_to_a_commit(self):
@@ -111,12 +158,6 @@ class Qualify(Repository):
 
 
 class Optimized(Repository):
-    def commit(self, path):
-        (self.root / path).parent.mkdir(exist_ok=True)
-        (self.root / path).touch()
-        self.run_("git", "add", ".")
-        self.run_("git", "-c", "user.name=Test", "-c", "user.email=test@example.org", "commit", "-qm", path)
-
     def test_only_a_change_of_the_programs_builds_them_again(self):
         (self.root / ".gitignore").write_text("/build\n/calls\n")
         shutil.copy(ROOT / "Dockerfile", self.root)
