@@ -58,6 +58,7 @@ class SegmentFiles {
   // Work for an idle moment: writes a part of a missing spare, or removes one that is too many.
   // Returns whether it did something. A full disk is no error. `in_use`: the size of all segments.
   Result<bool> TendSpares(uint64_t most_bytes, uint64_t in_use);
+  [[nodiscard]] bool has_spare() const { return !spares_.empty(); }
   [[nodiscard]] uint64_t SpareBytes() const {
     return spares_.size() * segment_bytes_ + unfinished_.bytes;
   }

@@ -330,17 +330,17 @@ Result<SnapshotStore::Room> SnapshotStore::TendRoom(uint64_t needed, uint64_t wa
               unfinished_bytes_};
 }
 
-Status SnapshotStore::CheckRoom(uint64_t bytes) {
+Status SnapshotStore::CheckRoom(uint64_t bytes, uint64_t leave_free) {
   // With a quota, each question visits all files of a large node.
   constexpr uint64_t kChecksPerSnapshot = 1024;
   unchecked_bytes_ += bytes;
-  if (leave_free_ == 0 ||
-      unchecked_bytes_ < std::min(this->bytes() / kChecksPerSnapshot, leave_free_ / 4))
+  if (leave_free == 0 ||
+      unchecked_bytes_ < std::min(this->bytes() / kChecksPerSnapshot, leave_free / 4))
     return Status::Ok();
   unchecked_bytes_ = 0;
   const Result<uint64_t> free = files_.FreeBytes(dir_);
   if (!free.ok()) return free.status();
-  const uint64_t needed = leave_free_ + bytes;
+  const uint64_t needed = leave_free + bytes;
   if (free.value() >= needed) return Status::Ok();
   // Nobody may have called TendRoom since the previous snapshot has ended.
   const Result<Room> room = TendRoom(needed);

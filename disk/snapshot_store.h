@@ -200,9 +200,12 @@ class SnapshotStore {
   // Measures the room. When less than `needed` is free and the newest snapshot verifies as a whole,
   // removes the others. Below `wanted` it does the same, unless one of them is spared.
   Result<Room> TendRoom(uint64_t needed, uint64_t wanted = 0);
-  // Snapshots that are written or received give up (kNoSpace) before less than this is free,
-  // because the log needs it. 0 at first.
-  void LeaveFree(uint64_t bytes) { leave_free_ = bytes; }
+  // Snapshots give up (kNoSpace) before less than this is free, because the log needs it. One that
+  // is received may go further, because it replaces the whole log. Both are 0 at first.
+  void LeaveFree(uint64_t when_writing, uint64_t when_receiving) {
+    writer_leaves_ = when_writing;
+    receiver_leaves_ = when_receiving;
+  }
   [[nodiscard]] uint64_t bytes() const;  // of all listed files
   [[nodiscard]] const std::string& note() const { return note_; }
 
@@ -220,7 +223,7 @@ class SnapshotStore {
   Status RemoveDamaged();
   Result<bool> VerifyNewestSome();
   Status MakeSomeRoom();
-  Status CheckRoom(uint64_t bytes);
+  Status CheckRoom(uint64_t bytes, uint64_t leave_free);
 
   Files& files_;
   std::string dir_;
@@ -231,7 +234,8 @@ class SnapshotStore {
   std::vector<Index> spared_;
   std::string note_;
   size_t kept_ = kSnapshotsKept;
-  uint64_t leave_free_ = 0;
+  uint64_t writer_leaves_ = 0;
+  uint64_t receiver_leaves_ = 0;
   uint64_t unfinished_bytes_ = 0;
   uint64_t unchecked_bytes_ = 0;             // written since CheckRoom has last asked
   Index doubtful_;                           // the newest one, when it did not verify

@@ -48,7 +48,7 @@ Status SnapshotWriter::FlushChunk() {
   if (chunk_.empty()) return Status::Ok();
   const WrittenChunk written = EncodeChunk(chunks_, chunk_, packed_);
   const std::string_view pieces[] = {written.header, written.bytes};
-  if (Status s = store_.CheckRoom(written.bytes.size()); !s.ok()) return s;
+  if (Status s = store_.CheckRoom(written.bytes.size(), store_.writer_leaves_); !s.ok()) return s;
   if (Status s = file_->WriteAt(offset_, pieces); !s.ok()) return s;
   ++chunks_;
   content_bytes_ += chunk_.size();
@@ -108,7 +108,8 @@ Status SnapshotReceiver::WriteRaw(uint64_t offset, std::string_view bytes) {
   const uint64_t known = received_ - offset;
   if (known >= bytes.size()) return Status::Ok();
   bytes.remove_prefix(known);
-  if (Status s = store_.CheckRoom(bytes.size()); !s.ok()) return Latch(std::move(s));
+  if (Status s = store_.CheckRoom(bytes.size(), store_.receiver_leaves_); !s.ok())
+    return Latch(std::move(s));
   if (Status s = file_->Write(received_, bytes); !s.ok()) return Latch(std::move(s));
   received_ += bytes.size();
   unsynced_bytes_ += bytes.size();

@@ -277,6 +277,10 @@ void Wal::PublishSizes() {
   const uint64_t on_disk = segment_files_.SpareBytes() + segment_file_bytes_;
   stats_.segments.Set(static_cast<int64_t>(segments_.size()));
   stats_.disk_bytes.Set(static_cast<int64_t>(on_disk));
+  const uint64_t end = segments_.empty() ? 0 : segments_.back().file_bytes;
+  const uint64_t spare =
+      segment_files_.has_spare() ? options_.segment_bytes - kSegmentHeaderBytes : 0;
+  stats_.allocated_room.Set(static_cast<int64_t>(std::max(end - std::min(end, offset_), spare)));
 }
 
 }  // namespace kvorum::disk

@@ -141,6 +141,10 @@ class Wal {
   [[nodiscard]] uint64_t FileBytes() const {
     return static_cast<uint64_t>(stats_.disk_bytes.Get());
   }
+  // Batches of so many bytes in all need no further space on the disk. Any thread.
+  [[nodiscard]] uint64_t AllocatedRoom() const {
+    return static_cast<uint64_t>(stats_.allocated_room.Get());
+  }
   // Bytes of batches in the segments that are in use.
   [[nodiscard]] uint64_t bytes() const;
   [[nodiscard]] size_t segment_count() const { return segments_.size(); }

@@ -19,8 +19,9 @@ struct WalStats {
   Counter segments_recycled;   // taken from spare ones
   Counter segments_dropped;
   Gauge segments;
-  Gauge disk_bytes;  // segments and spares
-  Gauge direct_io;   // 1: the newest segment is written past the operating system's cache
+  Gauge disk_bytes;      // segments and spares
+  Gauge allocated_room;  // see Wal::AllocatedRoom
+  Gauge direct_io;       // 1: the newest segment is written past the operating system's cache
 };
 
 }  // namespace kvorum::disk

@@ -26,6 +26,8 @@ enum class Kind : uint8_t {
   kReadIndex = 12,
   kReadIndexReply = 13,
   kMatchLost = 14,
+  kSpaceQuery = 15,
+  kSpaceReport = 16,
 };
 
 // No real cluster gets so far, and no sum of such numbers overflows.
@@ -180,6 +182,17 @@ struct Put {
     Head(Kind::kMatchLost, m.term);
     PutU64(out, m.index.value());
   }
+  void operator()(const SpaceQuery& m) const {
+    Head(Kind::kSpaceQuery, m.term);
+    PutU8(out, m.is_needed ? 1 : 0);
+  }
+  void operator()(const SpaceReport& m) const {
+    Head(Kind::kSpaceReport, m.term);
+    PutU64(out, m.last_index.value());
+    PutU64(out, m.entry_bytes);
+    PutU64(out, m.snapshot_bytes);
+    PutU64(out, m.wanted_snapshot_bytes);
+  }
 };
 
 Payload GetPayload(std::string_view bytes, const Whole& whole) {
@@ -295,6 +308,10 @@ Message GetBody(Reader& in, Kind kind, Term term, const Whole& whole) {
     }
     case Kind::kMatchLost:
       return MatchLost{term, GetId<Index>(in)};
+    case Kind::kSpaceQuery:
+      return SpaceQuery{term, GetBool(in)};
+    case Kind::kSpaceReport:
+      return SpaceReport{term, GetId<Index>(in), in.U64(), in.U64(), in.U64()};
   }
   in.Fail();
   return TimeoutNow{term};

@@ -126,9 +126,10 @@ void Core::Step(NodeId from, const Message& message) {
         } else if constexpr (std::is_same_v<M, InstallSnapshotReply>) {
           OnInstallSnapshotReply(from, m);
         } else {
-          // Snapshots and read points are the replica's business.
+          // Snapshots, read points and disk space are the replica's business.
           static_assert(std::is_same_v<M, InstallSnapshot> || std::is_same_v<M, ReadIndex> ||
-                        std::is_same_v<M, ReadIndexReply>);
+                        std::is_same_v<M, ReadIndexReply> || std::is_same_v<M, SpaceQuery> ||
+                        std::is_same_v<M, SpaceReport>);
           if constexpr (std::is_same_v<M, InstallSnapshot>) AcceptSnapshotPiece(from, m);
         }
       },

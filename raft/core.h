@@ -156,6 +156,12 @@ enum class ChangeError : uint8_t {
 };
 using ChangeResult = std::variant<Proposed, ChangeError>;
 
+// What a leader holds back from a member that has no space for it.
+struct Restraint {
+  bool gets_snapshot = true;  // if it needs one
+  bool is_promoted = true;    // if it is joining, and keeps up
+};
+
 // A request to read evicted entries for a follower: `first`, and more if they fit into one append.
 // Core::Fetched is the answer. A leader has at most one in flight for each follower.
 struct Fetch {
@@ -225,6 +231,10 @@ class Core {
   // elections and counts for CheckQuorum. It renews no lease and no promise, and does not outweigh
   // evidence that the process is dead.
   void PeerBusy(NodeId peer);
+  // Leader only. It lasts until the next call, or the end of the term.
+  void Restrain(NodeId peer, Restraint restraint);
+  // Leader only. The peer gets the newest snapshot, even if the log reaches back far enough.
+  void SendSnapshot(NodeId peer);
   // The stream that Output::snapshots asked for has ended.
   void SnapshotDelivered(NodeId peer, Index index, bool installed);
   // Whether a piece of a snapshot is from the leader of this term. Like any message of the leader,
@@ -403,6 +413,8 @@ class Core {
     Micros busy_until = 0;   // it has not applied what it has (InstallSnapshotReply)
     Micros lease_until = 0;  // HeartbeatReply::lease_until
     Backlog backlog = {};
+    Restraint restraint = {};
+    bool wants_snapshot = false;  // SendSnapshot
   };
   struct Leader {
     std::vector<Peer> peers;            // the other members, and those that were just removed

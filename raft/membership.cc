@@ -266,7 +266,7 @@ void Core::TickMembership(Leader& leader) {
     }
     if (now_ < p.busy_until) p.keeps_up = false;
     const bool heard = now_ - p.progress.last_heard() <= timeout_us_;
-    if (ready == NodeId() && p.keeps_up && heard &&
+    if (ready == NodeId() && p.keeps_up && heard && p.restraint.is_promoted &&
         Configuration::Has(configuration().joining, p.id)) {
       ready = p.id;
     }

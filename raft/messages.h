@@ -140,9 +140,25 @@ struct MatchLost {
   Index index;
 };
 
+// The leader asks a member whose disk may be full, with every heartbeat. The replicas at both ends
+// handle these two.
+struct SpaceQuery {
+  Term term;
+  bool is_needed = false;  // for a majority, so it may use its reserve
+};
+struct SpaceReport {
+  Term term;
+  Index last_index;
+  uint64_t entry_bytes = 0;     // it can store so much log, with its reserve
+  uint64_t snapshot_bytes = 0;  // or receive a snapshot of this size
+  // It takes no entries any more, and would have space after a snapshot of this size. 0: it asks
+  // for none.
+  uint64_t wanted_snapshot_bytes = 0;
+};
+
 using Message = std::variant<PreVote, PreVoteReply, Vote, VoteReply, Append, AppendReply, Heartbeat,
                              HeartbeatReply, InstallSnapshot, InstallSnapshotReply, TimeoutNow,
-                             ReadIndex, ReadIndexReply, MatchLost>;
+                             ReadIndex, ReadIndexReply, MatchLost, SpaceQuery, SpaceReport>;
 
 struct Outgoing {
   NodeId to;

@@ -279,6 +279,20 @@ void Core::SnapshotDelivered(NodeId peer, Index index, bool installed) {
   }
 }
 
+void Core::Restrain(NodeId peer, Restraint restraint) {
+  if (Peer* const p = FindPeer(peer)) p->restraint = restraint;
+}
+
+void Core::SendSnapshot(NodeId peer) {
+  Peer* const p = FindPeer(peer);
+  if (p == nullptr || p->progress.state() == Progress::State::kSnapshot ||
+      snapshot_.index <= p->progress.match()) {
+    return;
+  }
+  p->progress.BecomeProbe();
+  p->wants_snapshot = true;
+}
+
 void Core::OnInstallSnapshotReply(NodeId from, const InstallSnapshotReply& m) {
   if (m.term > hard_state_.term) BecomeFollower(m.term, NodeId());
   if (m.term != hard_state_.term || m.index != Index()) return;
@@ -354,8 +368,8 @@ void Core::SendAppends(Leader& leader, Peer& peer, Output& out) {
   while (HasAppendFor(peer)) {
     const bool probe = progress.state() == Progress::State::kProbe;
     const Index prev = progress.next() - 1;
-    if (NeedsSnapshot(peer)) {
-      if (IsAway(progress) || snapshot_.index > limit) {
+    if (std::exchange(peer.wants_snapshot, false) || NeedsSnapshot(peer)) {
+      if (IsAway(progress) || snapshot_.index > limit || !peer.restraint.gets_snapshot) {
         progress.BecomeProbe();
         progress.Sent(prev, 0, now_);  // look again when a probe would be due
         return;

@@ -1,5 +1,6 @@
 kvorum_library(replica
   SOURCES
+    append_gate.cc
     disk_room.cc
     divider.cc
     feature_poll.cc
@@ -15,6 +16,7 @@ kvorum_library(replica
     proposals.cc
     read_points.cc
     restore.cc
+    shard_space.cc
     snapshot_inbox.cc
     snapshot_streams.cc
     snapshot_taker.cc

@@ -29,6 +29,14 @@ uint64_t DiskRoom::NextSnapshotBytes(uint64_t logged) const {
   return std::max(scaled, std::min(memory, newest_ + logged));
 }
 
+// After large deletions, the rest of the data may compress better than the whole did.
+bool DiskRoom::NextSnapshotMayFitInto(uint64_t bytes) const {
+  const uint64_t memory = machine_.MemoryBytes();
+  if (newest_ == 0 || memory_then_ == 0) return memory <= bytes;
+  const double share = static_cast<double>(memory) / static_cast<double>(memory_then_);
+  return share < 0.75 || static_cast<double>(newest_) * share <= static_cast<double>(bytes);
+}
+
 // Limits are checked between entries, and a large one grows both the log and the snapshot.
 uint64_t DiskRoom::WithMargin(uint64_t snapshot) const {
   return snapshot + std::min(WriteMargin(), snapshot / 2);
@@ -46,7 +54,7 @@ void DiskRoom::Look(const Demand& demand, std::function<void()> seen) {
   auto found = std::make_shared<std::optional<disk::SnapshotStore::Room>>();
   background_.Run(
       [found, min_free, next, ample, &snapshots = snapshots_] {
-        snapshots.LeaveFree(min_free / 2);
+        snapshots.LeaveFree(min_free / 2, min_free / 16);
         const auto room = snapshots.TendRoom(WantedRoom(min_free, next), ample);
         if (room.ok()) *found = room.value();
       },
@@ -74,6 +82,10 @@ void DiskRoom::Note(const Demand& demand, const disk::SnapshotStore::Room& found
   if (demand.logged >= min_free_ / 2 || found.free > free_) cut_due_at_ = demand.now;
   free_ = found.free;
   newest_ = found.newest;
+  knows_newest_ = true;
+  own_files_ = found.newest + found.older + demand.log_bytes;
+  older_ = found.older;
+  unfinished_ = found.unfinished;
   running_ = demand.snapshot_runs;
   const uint64_t next = WithMargin(NextSnapshotBytes(demand.logged));
   wanted_ = WantedRoom(min_free_, next);

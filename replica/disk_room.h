@@ -19,8 +19,8 @@
 // A burst of writes can fill the disk faster than a snapshot frees it. If cutting the log will make
 // room, the disk does not count as full for a few seconds, and writes wait instead.
 //
-// All members have the log on their disks. A follower whose disk is spent takes no entries until it
-// has cut its own log. It still votes and answers.
+// All members have the log on their disks. replica/append_gate.h says which entries a follower
+// takes, and replica/shard_space.h when the shard as a whole is full.
 #pragma once
 
 #include <algorithm>
@@ -73,6 +73,7 @@ class DiskRoom {
   void SnapshotEnds() {
     memory_then_ = memory_begun_;
     largest_write_ /= 2;
+    knows_newest_ = false;
   }
 
   // A snapshot gives up at half of min-free-disk, so entries must stop above that. One that cannot
@@ -81,7 +82,44 @@ class DiskRoom {
     const bool may_fit = running_ && free_ + WriteMargin() >= owed_ + min_free_ / 2;
     return may_fit || !full() ? Left() < reserved() - min_free_ / 4 : free_ < min_free_ / 4;
   }
-  [[nodiscard]] bool full() const { return free_ < reserved() && !awaits_cut_; }
+  [[nodiscard]] bool full() const {
+    return (free_ < reserved() && !awaits_cut_) || lacks_room_for_snapshot() ||
+           (offered_entries_ != 0 && !Holds(offered_entries_));
+  }
+  // No entry may take further space, whether or not a snapshot runs.
+  [[nodiscard]] bool exhausted() const { return full() && !Holds(offered_entries_); }
+  [[nodiscard]] bool Holds(uint64_t entry_bytes) const {
+    return min_free_ == 0 || Left() >= min_free_ / 4 + entry_bytes;
+  }
+  // With less free space, a snapshot that this disk could keep might not fit beside the present
+  // files.
+  [[nodiscard]] bool is_at_reserve() const {
+    return Left() + unfinished_ + min_free_ / 2 < own_files_ + unmeasured_ + 2 * offered_entries_;
+  }
+
+  // The size of what the leader offers. The disk counts as full while that does not fit.
+  void EntriesOffered(uint64_t bytes) { offered_entries_ = bytes; }
+  void SnapshotOffered(uint64_t bytes) {
+    offered_snapshot_ = min_free_ != 0 && bytes > ReceivableBytes(true) ? bytes : 0;
+  }
+  void OffersEnded() { offered_entries_ = offered_snapshot_ = 0; }
+  [[nodiscard]] bool lacks_room_for_snapshot() const {
+    return offered_snapshot_ != 0 && offered_snapshot_ > ReceivableBytes(true);
+  }
+
+  // For raft::SpaceReport: the log that fits, with a margin for the age of that report; the largest
+  // snapshot that can be received; and the largest that leaves room for the next one.
+  [[nodiscard]] uint64_t EntryBytes() const { return FreeAbove(min_free_ / 8 * 3); }
+  [[nodiscard]] uint64_t ReceivableBytes(bool keeps_reserve) const {
+    return std::min(FreeAbove(min_free_ / 8) + older_,
+                    keeps_reserve ? HalfAbove(min_free_ / 4) : UINT64_MAX);
+  }
+  [[nodiscard]] uint64_t KeepableBytes() const { return HalfAbove(min_free_); }
+  // Nothing: it has not been measured yet.
+  [[nodiscard]] std::optional<uint64_t> newest_snapshot_bytes() const {
+    return knows_newest_ ? std::optional(newest_) : std::nullopt;
+  }
+  [[nodiscard]] bool NextSnapshotMayFitInto(uint64_t bytes) const;
   [[nodiscard]] bool awaits_cut() const { return awaits_cut_; }
   // Whether writes that add data wait for a cut or a measurement. `coming`: bytes of accepted
   // writes.
@@ -106,6 +144,14 @@ class DiskRoom {
   [[nodiscard]] uint64_t WriteMargin() const { return 3 * largest_write_; }
   [[nodiscard]] uint64_t WithMargin(uint64_t snapshot) const;
   [[nodiscard]] uint64_t Left() const { return free_ - std::min(free_, unmeasured_); }
+  [[nodiscard]] uint64_t FreeAbove(uint64_t floor) const {
+    return Left() + unfinished_ - std::min(Left() + unfinished_, floor);
+  }
+  // Of the space that this member's files have or could have.
+  [[nodiscard]] uint64_t HalfAbove(uint64_t floor) const {
+    const uint64_t all = free_ + unfinished_ + own_files_;
+    return (all - std::min(all, floor)) / 2;
+  }
   void Note(const Demand& demand, const disk::SnapshotStore::Room& found);
 
   const store::Machine& machine_;
@@ -117,6 +163,11 @@ class DiskRoom {
   uint64_t wanted_ = 0;
   uint64_t protected_ = 0;
   uint64_t free_ = 0;
+  uint64_t own_files_ = 0;   // the snapshots and the log
+  uint64_t older_ = 0;       // the snapshots that would make room
+  uint64_t unfinished_ = 0;  // the snapshot that is being written
+  uint64_t offered_entries_ = 0;
+  uint64_t offered_snapshot_ = 0;
   uint64_t log_budget_ = UINT64_MAX;
   uint64_t owed_ = 0;  // room that the next snapshot needs, or the rest of the running one
   bool running_ = false;
@@ -130,6 +181,7 @@ class DiskRoom {
   bool looking_ = false;
   bool is_growing_ = false;  // see disk::SnapshotStore::Room
   bool measured_ = false;
+  bool knows_newest_ = false;
 };
 
 }  // namespace kvorum::replica

@@ -15,7 +15,8 @@ namespace {
 constexpr Micros kHandOverEvery = 10;
 // After sickness a member announces priority 0 for this long.
 constexpr Micros kConvalescenceUs = 60'000'000;
-// Equal disks fill up together. In this time, the followers have measured theirs and have told.
+// Equal disks fill up together, and a member that has just started has not measured its own. In
+// this time, the followers have measured and have told.
 constexpr Micros kFullDiskPatienceUs = 600'000;
 // The thread's processor time is read so many times in a heartbeat interval at most.
 constexpr Micros kWorkedPerHeartbeat = 8;
@@ -26,13 +27,15 @@ constexpr Micros kWorkedPerHeartbeat = 8;
 raft::Fitness HandOver::JudgeFitness() {
   const bool is_slow = IsStarved() || member_.now.boot_us < sick_until_;
   if (disk_.full()) return raft::Fitness::kFull;
-  had_room_at_ = member_.now.boot_us;
   return is_slow && !member_.core.IsLeader() ? raft::Fitness::kSlow : raft::Fitness::kFit;
 }
 
-void HandOver::TurnBegins() {
+void HandOver::TurnBegins(bool was_asked) {
+  const bool is_fuller = member_.core.IsLeader() && disk_.full() &&
+                         space_.CertainOf(member_.core.id()) < space_.certain();
+  if (!is_fuller) had_room_at_ = member_.now.boot_us;
   const raft::Fitness fitness = JudgeFitness();
-  const bool is_understood = member_.machine.feature_level() >= store::kFitnessLevel;
+  const bool is_understood = was_asked || member_.machine.feature_level() >= store::kFitnessLevel;
   member_.core.SetPriority(fitness == raft::Fitness::kFit ? member_.options.raft.priority : 0,
                            is_understood ? fitness : raft::Fitness::kUnknown);
   if (member_.core.IsLeader()) {
@@ -81,6 +84,7 @@ bool HandOver::Begin(NodeId target, std::string_view why) {
 NodeId HandOver::WellFollower(LeaderHealth::Sickness sickness) const {
   NodeId best;
   Index best_match;
+  if (space_.certain() == Space::kNone) return best;
   for (const NodeId id : member_.core.voters()) {
     const raft::Progress* progress = member_.core.ProgressOf(id);
     if (progress == nullptr || !member_.Hears(*progress) || member_.core.IsBusy(id)) continue;
@@ -156,21 +160,24 @@ void HandOver::BeginIfReplayIsLong() {
 }
 
 // Hands over to the voter with the highest rank, if it keeps up. For its priority alone, not soon
-// after an election: a preferred node that comes and goes would interrupt service each time.
+// after an election: a preferred node that comes and goes would interrupt service each time. For
+// lack of space, only if the shard can store more kinds of writes than this leader.
 void HandOver::BeginIfWished() {
   const bool is_full = disk_.full();
   const Micros from =
       is_full ? std::max(hand_over_from_, had_room_at_ + kFullDiskPatienceUs) : wished_from_;
   if (member_.now.boot_us < from) return;
+  const Space shard = space_.certain();
+  if (shard <= (is_full ? space_.CertainOf(member_.core.id()) : Space::kNone)) return;
   NodeId best;
-  // A follower of unknown fitness may be full, too.
-  std::pair most(is_full ? raft::Fitness::kUnknown : raft::Fitness::kFit,
-                 member_.options.raft.priority);
+  std::pair most(raft::Fitness::kFit, member_.options.raft.priority);
   for (const NodeId id : member_.core.voters()) {
     const raft::Progress* progress = member_.core.ProgressOf(id);
-    if (progress == nullptr) continue;
+    // A follower of unknown fitness may be full, too.
+    if (progress == nullptr || progress->fitness() == raft::Fitness::kUnknown) continue;
     const std::pair rank(progress->fitness(), progress->priority());
-    if (rank <= most) continue;
+    const bool takes_any = is_full && best == NodeId();
+    if ((rank <= most && !takes_any) || space_.CertainOf(id) < shard) continue;
     if (progress->state() != raft::Progress::State::kReplicate || !member_.Hears(*progress) ||
         member_.core.IsBusy(id) || member_.Lags(*progress)) {
       continue;

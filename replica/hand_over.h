@@ -3,7 +3,8 @@
 // When a leader gives its leadership away (thesis 3.10), and to which follower. There are three
 // reasons: somebody asks for it, the leader is sick (replica/leader_health.h), or another voter has
 // a higher rank. Members rank first by their fitness, and then by their priority
-// (docs/decisions/0048-fit-to-lead.md).
+// (docs/decisions/0048-fit-to-lead.md). A new leader serves nothing until it has committed an
+// entry, so no automatic transfer begins unless a majority is known to have space for that.
 #pragma once
 
 #include <optional>
@@ -12,16 +13,19 @@
 #include "replica/context.h"
 #include "replica/disk_room.h"
 #include "replica/leader_health.h"
+#include "replica/shard_space.h"
 
 namespace kvorum::replica {
 
 class HandOver {
  public:
-  HandOver(const Context& member, LeaderHealth& health, const DiskRoom& disk)
-      : member_(member), health_(health), disk_(disk) {}
+  HandOver(const Context& member, LeaderHealth& health, const DiskRoom& disk,
+           const ShardSpace& space)
+      : member_(member), health_(health), disk_(disk), space_(space) {}
 
   // Sets the rank that this member announces, and notes how late a leader's turn is.
-  void TurnBegins();
+  // `was_asked`: see AppendGate.
+  void TurnBegins(bool was_asked);
   void Elected();
   // A follower wakes up then, even if it hears nothing, to see whether it is late.
   [[nodiscard]] Micros NextWakeup() const { return due_; }
@@ -53,6 +57,7 @@ class HandOver {
   Context member_;
   LeaderHealth& health_;
   const DiskRoom& disk_;
+  const ShardSpace& space_;
   Micros had_room_at_ = member_.now.boot_us;
   Micros turned_at_ = member_.now.boot_us;
   Micros due_ = member_.now.boot_us;

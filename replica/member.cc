@@ -65,7 +65,7 @@ void Member::BeginTurn(Now now) {
   core_.SetTimes(now.wall_ms, KnowsTime() ? log_time() : 0);
   if (machine_.feature_level() >= store::kLongLeasesLevel) core_.AllowLongLeases();
   lag_.TurnBegins();
-  hand_over_.TurnBegins();
+  hand_over_.TurnBegins(gate_.was_asked());
   core_.Tick(now.boot_us);
 }
 
@@ -73,7 +73,8 @@ void Member::EndTurn() {
   retention_.Evict();
   MaybeRaiseFeature();
   divider_.DecideIfDue();
-  if (proposals_.empty()) time_.ProposePulse(cut_.NeedsEntry());
+  ProposePulse();
+  space_.Tend();
   if (replays() && core_.IsReadyLeader()) hand_over_.BeginIfReplayIsLong();
   if (Serves()) hand_over_.BeginIfSick();
   if (Serves()) hand_over_.BeginIfWished();
@@ -97,6 +98,16 @@ void Member::EndTurn() {
   TendLog();
   cut_.ContinueSnapshot(applied_us);
   if (!machine_.Housekeep(kHousekeepKeysPerTurn)) restore_.MemoryFreed();
+}
+
+void Member::ProposePulse() {
+  using Pulses = TimeKeeper::Pulses;
+  if (disk_room_.exhausted()) {
+    time_.AllowPulses(FitsIntoLogFiles(context_, 0) ? Pulses::kForReads : Pulses::kNone);
+  } else {
+    time_.AllowPulses(space_.shard() == Space::kNone ? Pulses::kForReads : Pulses::kAll);
+  }
+  if (proposals_.empty()) time_.ProposePulse(cut_.NeedsEntry());
 }
 
 bool Member::WantsTurn() const {
@@ -174,22 +185,15 @@ LogOnDisk Member::stored_log() const {
 }
 
 void Member::Heed(NodeId from, raft::Message message) {
-  // Treat the message as lost. A check gets no answer either, or the leader would repeat at once.
-  const auto* append = std::get_if<raft::Append>(&message);
-  if (append != nullptr && disk_room_.spent() &&
-      (!append->entries.empty() || append->prev_index > core_.log().last_index()))
+  // The leader takes the message for lost.
+  if (const auto* append = std::get_if<raft::Append>(&message); append && !gate_.Takes(*append))
     return;
-  if (auto* piece = std::get_if<raft::InstallSnapshot>(&message)) {
-    if (!core_.AcceptSnapshotPiece(from, *piece)) return;
-    if (piece->meta.index <= core_.commit()) {
-      after_turn_.push_back(
-          {from, raft::InstallSnapshotReply{core_.term(), piece->meta.index, piece->total, true}});
-    } else {
-      reads_.LoseAll();  // they would wait for the whole transfer
-      inbox_.Add(from, std::move(*piece));
-    }
-    return;
-  }
+  if (const auto* query = std::get_if<raft::SpaceQuery>(&message))
+    return gate_.Answer(from, *query);
+  if (const auto* report = std::get_if<raft::SpaceReport>(&message))
+    return space_.OnReport(from, *report);
+  if (auto* piece = std::get_if<raft::InstallSnapshot>(&message))
+    return HeedPiece(from, std::move(*piece));
   if (const auto* ask = std::get_if<raft::ReadIndex>(&message)) {
     reads_.FollowerAsks(from, *ask);
     if (ask->overdue) MetOverdue();
@@ -207,6 +211,19 @@ void Member::Heed(NodeId from, raft::Message message) {
   if (const auto* reply = std::get_if<raft::InstallSnapshotReply>(&message)) {
     if (core_.IsLeader()) streams_.OnReply(from, *reply, now_.boot_us);
   }
+}
+
+void Member::HeedPiece(NodeId from, raft::InstallSnapshot piece) {
+  if (!core_.AcceptSnapshotPiece(from, piece)) return;
+  if (piece.meta.index <= core_.commit()) {
+    after_turn_.push_back(
+        {from, raft::InstallSnapshotReply{core_.term(), piece.meta.index, piece.total, true}});
+    return;
+  }
+  reads_.LoseAll();  // they would wait for the whole transfer
+  // The part of an earlier snapshot may take the missing space.
+  if (piece.meta.index > inbox_.index() && !gate_.TakesSnapshot(piece.total)) return inbox_.Clear();
+  inbox_.Add(from, std::move(piece));
 }
 
 void Member::PeerBusy(NodeId peer, Term term, Index commit) {
@@ -247,7 +264,7 @@ ReadStart Member::StartRead() {
 }
 
 bool Member::AppliesEntries() const {
-  return !takes_snapshot() && !disk_room_.spent() && !replays() && !lag_.is_severe();
+  return !takes_snapshot() && !gate_.IsClosed() && !replays() && !lag_.is_severe();
 }
 
 bool Member::KeepsUp() const {
@@ -261,7 +278,7 @@ void Member::MeasureLag() {
   if (has_backlog && disk_waits < kRecoveredLagUs) {
     lag_.TurnEnds(LagCause::kCpu);
   } else if (core_.log().durable_index() < core_.log().last_index() || has_backlog ||
-             inbox_.writes() || disk_room_.spent()) {
+             inbox_.writes() || gate_.IsClosed()) {
     lag_.TurnEnds(LagCause::kDisk);
   } else {
     lag_.TurnEnds(LagCause::kNetwork);
@@ -398,6 +415,7 @@ void Member::BeginRestore(const raft::SnapshotMeta& meta) {
   reads_.LoseAll();
   seams_.clients.StateReplaced();
   cut_.RestoreBegins();
+  disk_room_.OffersEnded();
   restore_.Begin(meta);
 }
 
@@ -472,6 +490,7 @@ void Member::NoticeLeadership() {
   } else if (core_.leader() != seen_leader_ || core_.term() != seen_term_) {
     if (core_.IsLeader()) {
       hand_over_.Elected();
+      disk_room_.OffersEnded();
       context_.Tell("elected", {{"last_index", core_.log().last_index().value()}});
     } else {
       context_.Tell("follows", {{"leader", core_.leader().value()}});

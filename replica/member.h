@@ -15,7 +15,8 @@
 // One thread calls everything.
 //
 // The member keeps the order of a turn. Its parts keep the rules: Proposals, ReadPoints,
-// TimeKeeper, Lag, HandOver, Divider, LogCut, LogRetention, LogReads and Restore.
+// TimeKeeper, Lag, HandOver, Divider, LogCut, LogRetention, LogReads, Restore, ShardSpace and
+// AppendGate.
 #pragma once
 
 #include <array>
@@ -30,6 +31,7 @@
 #include "disk/snapshot_store.h"
 #include "raft/core.h"
 #include "replica/answer_clock.h"
+#include "replica/append_gate.h"
 #include "replica/context.h"
 #include "replica/disk_room.h"
 #include "replica/divider.h"
@@ -45,6 +47,7 @@
 #include "replica/read_points.h"
 #include "replica/restore.h"
 #include "replica/seams.h"
+#include "replica/shard_space.h"
 #include "replica/snapshot_inbox.h"
 #include "replica/snapshot_streams.h"
 #include "replica/snapshot_taker.h"
@@ -214,6 +217,7 @@ class Member {
   [[nodiscard]] BatchNumber persisted() const { return persisted_; }
   [[nodiscard]] const LeaderHealth& health() const { return health_; }
   [[nodiscard]] const DiskRoom& disk_room() const { return disk_room_; }
+  [[nodiscard]] const ShardSpace& space() const { return space_; }
 
  private:
   struct DurableMessage {
@@ -222,6 +226,8 @@ class Member {
   };
 
   void Heed(NodeId from, raft::Message message);
+  void HeedPiece(NodeId from, raft::InstallSnapshot piece);
+  void ProposePulse();
   void MeasureLag();
   void TellThatItIsBusy();
   void MaybeRaiseFeature();
@@ -252,7 +258,6 @@ class Member {
   TimeKeeper time_{context_};
   Lag lag_{context_};
   Divider divider_{context_};
-  HandOver hand_over_{context_, health_, disk_room_};
   size_t memory_for_log_ = SIZE_MAX;
   LogLimits limits_ = LimitsOf(options_.log, FactsOfLog());
   LogRetention retention_{context_, limits_};
@@ -261,6 +266,9 @@ class Member {
   Restore restore_;
   SnapshotStreams streams_;
   SnapshotInbox inbox_;
+  ShardSpace space_{context_, disk_room_, cut_, streams_};
+  AppendGate gate_{context_, disk_room_, cut_};
+  HandOver hand_over_{context_, health_, disk_room_, space_};
 
   // Between the core and the disk.
   raft::Output output_;

@@ -49,6 +49,8 @@ class LogDisk {
   [[nodiscard]] virtual bool IsFreeingSpace() const = 0;
   // Of all segments and spares.
   [[nodiscard]] virtual uint64_t FileBytes() const = 0;
+  // See disk::Wal.
+  [[nodiscard]] virtual uint64_t AllocatedRoom() const = 0;
   // All entries that are reported as durable can be read here.
   [[nodiscard]] virtual const disk::StoredLog& stored() const = 0;
   // The thread for reads of stored(). A commit may depend on them, so it has no other work.

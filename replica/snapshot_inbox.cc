@@ -13,9 +13,7 @@ SnapshotInbox::SnapshotInbox(disk::SnapshotStore& snapshots, Background& backgro
 void SnapshotInbox::Add(NodeId from, raft::InstallSnapshot piece) {
   if (run_ != nullptr && run_->term == piece.term && piece.meta.index < run_->meta.index) return;
   if (run_ == nullptr || run_->meta != piece.meta || run_->total != piece.total) {
-    // The file is closed on the background thread, before the next one is opened: both may have the
-    // same name.
-    if (run_ != nullptr) background_.Run([old = run_] { old->receiver.reset(); }, [] {});
+    Clear();
     run_ = std::make_shared<Run>();
     run_->meta = piece.meta;
     run_->total = piece.total;
@@ -23,6 +21,12 @@ void SnapshotInbox::Add(NodeId from, raft::InstallSnapshot piece) {
   run_->term = piece.term;
   if (run_->queued >= kSnapshotPiecesQueued) return;  // the leader sends it again
   WritePiece(from, run_, std::move(piece));
+}
+
+// The file is closed on the background thread, before the next one is opened: both may have the
+// same name.
+void SnapshotInbox::Clear() {
+  if (run_ != nullptr) background_.Run([old = std::move(run_)] { old->receiver.reset(); }, [] {});
 }
 
 void SnapshotInbox::WritePiece(NodeId from, const std::shared_ptr<Run>& run,

@@ -34,6 +34,8 @@ class SnapshotInbox {
 
   // Call it for a piece that the core has accepted. The bytes move to the background thread.
   void Add(NodeId from, raft::InstallSnapshot piece);
+  // Gives up the snapshot that is arriving.
+  void Clear();
   [[nodiscard]] bool receiving() const { return run_ != nullptr; }
   [[nodiscard]] bool writes() const { return run_ != nullptr && run_->queued > 0; }
   // Of the snapshot that is being received; 0: none is.

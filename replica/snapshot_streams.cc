@@ -176,6 +176,12 @@ void SnapshotStreams::EndOlderThan(Index base) {
   }
 }
 
+void SnapshotStreams::EndIfTooLarge(NodeId peer, uint64_t receivable) {
+  const auto it = streams_.find(peer);
+  if (it != streams_.end() && it->second->acked == 0 && it->second->total > receivable)
+    End(peer, false);
+}
+
 void SnapshotStreams::End(NodeId peer, bool installed) {
   const auto it = streams_.find(peer);
   const Index index = it->second->meta.index;

@@ -46,6 +46,8 @@ class SnapshotStreams {
   void Clear();
   // The log no longer continues older snapshots, so they are of no use.
   void EndOlderThan(Index base);
+  // Only if the peer has nothing of the file, because a part of it takes the peer's space.
+  void EndIfTooLarge(NodeId peer, uint64_t receivable);
   [[nodiscard]] size_t active() const { return streams_.size(); }
   [[nodiscard]] const Counter& bytes_sent() const { return bytes_sent_; }
 

@@ -85,6 +85,8 @@ void TimeKeeper::NameWrongClocks() {
 std::optional<Micros> TimeKeeper::PulseDueAt() const {
   const std::optional<UnixMs> deadline = member_.machine.next_deadline();
   if (!member_.core.IsReadyLeader() || !KnowsTime()) return std::nullopt;
+  if (pulses_ == Pulses::kNone || (pulses_ == Pulses::kForReads && !overdue_met_))
+    return std::nullopt;
   // Each entry removes some keys of another group.
   if (member_.machine.group().sweeps()) return member_.now.boot_us;
   if (!deadline) return std::nullopt;

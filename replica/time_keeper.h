@@ -24,6 +24,10 @@ class TimeKeeper {
   // Once a turn. `term_applied`: an entry of the present term is applied.
   void KeepTime(bool term_applied);
 
+  // Each pulse takes space on the disks. Without space, keys expire only for a read that meets
+  // them.
+  enum class Pulses : uint8_t { kAll, kForReads, kNone };
+  void AllowPulses(Pulses pulses) { pulses_ = pulses; }
   // Proposes a pulse if one is due, or if the caller `needs_entry`.
   void ProposePulse(bool needs_entry);
   [[nodiscard]] std::optional<Micros> PulseDueAt() const;
@@ -56,7 +60,8 @@ class TimeKeeper {
   std::vector<NodeId> wrong_clocks_;  // members whose wrong clock was reported
   Index pulse_;                       // the newest time pulse proposed
   Micros pulsed_at_ = 0;              // when
-  bool overdue_met_ = false;          // by a read, since the last pulse
+  Pulses pulses_ = Pulses::kAll;
+  bool overdue_met_ = false;  // by a read, since the last pulse
 };
 
 }  // namespace kvorum::replica

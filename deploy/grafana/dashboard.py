@@ -60,8 +60,8 @@ HITS = rate("keyspace_hits_total")
 HIT_RATE = f"{HITS} / ({HITS} + {rate('keyspace_misses_total')} > 0)"
 ERRORS = rate("errors_total", match='code!="MOVED"')
 MEMORY_LIMIT = f"({gauge('maxmemory_bytes')} > 0 or {gauge('maxmemory_hard_bytes')} > 0)"
-# Every node can be out of memory, but only the leader's disk stops writes.
-REFUSES = (f'(kvorum_problem{{{JOB},problem="out_of_memory"}} == 1 or '
+# A full disk stops writes only at the leader, or if the leader says that a majority needs it.
+REFUSES = (f'(kvorum_problem{{{JOB},problem=~"out_of_memory|shard_full"}} == 1 or '
            f'kvorum_problem{{{JOB},problem="disk_full"}} == 1 and on (instance) kvorum_raft_is_leader{{{JOB}}} == 1) '
            f"unless on (job, instance) ({OTHER_SHARDS} or {HUNG})")
 SERVING = f"min({of_shards('shard_up')}) * (max({REFUSES}) or vector(2)) or vector(0)"

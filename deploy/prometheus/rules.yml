@@ -168,7 +168,7 @@ groups:
         annotations:
           runbook_url: docs/troubleshooting.md#capacity-alerts
           summary: "The disk of {{ $labels.instance }} in shard {{ $labels.shard }} is full"
-          description: "While this node leads, writes get MISCONF. Free some space."
+          description: "Writes get MISCONF while this node leads, or a majority needs it. Free some space."
 
       - alert: KvorumDiskNearLimit
         # The forecast needs an hour of history. The WAL may grow until twice the reserve is free, and

@@ -73,6 +73,12 @@ void CheckLimits(const Node& node, Findings& found) {
   if (refused_at != 0 && node.now().boot_us - refused_at < kRefusalShownUs) {
     found.push_back({Problem::kRefusingWrites, ""});
   }
+  if (room.RefusesData() && !room.disk_full()) {
+    std::string detail;
+    for (const NodeId id : node.member().space().FullVoters())
+      detail += (detail.empty() ? "disk full at node " : ", node ") + std::to_string(id.value());
+    found.push_back({Problem::kShardFull, std::move(detail)});
+  }
 }
 
 void CheckOthers(const Node& node, Findings& found) {

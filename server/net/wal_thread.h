@@ -45,6 +45,7 @@ class WalThread final : public replica::LogDisk {
   void LimitSpares(uint64_t bytes) override;
   [[nodiscard]] bool IsFreeingSpace() const override { return freeing_items_ > 0; }
   [[nodiscard]] uint64_t FileBytes() const override { return wal_.FileBytes(); }
+  [[nodiscard]] uint64_t AllocatedRoom() const override { return wal_.AllocatedRoom(); }
   [[nodiscard]] const disk::StoredLog& stored() const override { return wal_.stored(); }
   [[nodiscard]] replica::Background& reader() override { return reader_; }
   // Finishes the queue and joins the thread.

@@ -48,6 +48,7 @@ inline constexpr Feature kFeatures[] = {
     {10, "0.5.0", "an edit of the configuration files applies once for the cluster"},
     {11, "0.6.0", "scripts call INFO; one queue of waiters; members report their overhead"},
     {12, "0.7.0", "results that 0.6.0 had wrong in scripts, capture and MIGRATE"},
+    {13, "0.8.0", "full members report what they can still store"},
 };
 
 inline constexpr FeatureLevel kFirstFeatureLevel = 1;
@@ -149,6 +150,8 @@ inline constexpr FeatureLevel kDroppedForwardsLevel = 12;
 inline constexpr FeatureLevel kWarmUpLevel = 12;
 // A script's message to another shard names the script's slot and the epoch of its owner.
 inline constexpr FeatureLevel kSlotEpochLevel = 12;
+// The leader asks full members what they can still store, and they keep a reserve for a snapshot.
+inline constexpr FeatureLevel kSpaceReportLevel = 13;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
 inline constexpr size_t kMaxReleaseBytes = 32;

@@ -445,7 +445,7 @@ TEST(SnapshotStore, IsNotWrittenIntoTheRoomOfTheLog) {
   MemoryFiles files;
   auto store = MustOpen(files);
   files.SetCapacity(files.UsedBytes() + 1'000'000);
-  store->LeaveFree(500'000);
+  store->LeaveFree(500'000, 0);
   const Status status = WriteSnapshot(*store, MetaAt(10, 1), ContentOf(1, 900'000));
   EXPECT_EQ(status.code(), StatusCode::kNoSpace);
   EXPECT_EQ(store->TendRoom(0).value().free, 1'000'000u) << "the part that was written is gone";
@@ -461,7 +461,7 @@ TEST(SnapshotStore, TakesTheRoomOfTheFallbackIfTheNewestIsIntact) {
     }
     if (!is_intact) files.Corrupt(PathOf(MetaAt(20, 1)), 150'000, 1);
     files.SetCapacity(files.UsedBytes() + 1'000'000);
-    store->LeaveFree(500'000);
+    store->LeaveFree(500'000, 0);
     EXPECT_EQ(WriteSnapshot(*store, MetaAt(30, 1), ContentOf(30, 900'000)).ok(), is_intact);
     EXPECT_EQ(store->List(), is_intact ? (std::vector{MetaAt(30, 1), MetaAt(20, 1)})
                                        : (std::vector{MetaAt(20, 1), MetaAt(10, 1)}));

@@ -53,7 +53,9 @@ std::vector<Message> Samples() {
           TimeoutNow{Term(7)},
           ReadIndex{Term(7), 12, ReadId(3), true},
           ReadIndexReply{Term(7), 12, ReadId(3), Index(9)},
-          MatchLost{Term(7), Index(12)}};
+          MatchLost{Term(7), Index(12)},
+          SpaceQuery{Term(7), true},
+          SpaceReport{Term(7), Index(12), 3000, 2000, 1000}};
 }
 
 TEST(Codec, EveryMessageComesBack) {

@@ -90,6 +90,8 @@ struct Describer {
   std::string operator()(const MatchLost& m) const {
     return "MatchLost t" + N(m.term) + " up to " + N(m.index);
   }
+  std::string operator()(const SpaceQuery& m) const { return "SpaceQuery t" + N(m.term); }
+  std::string operator()(const SpaceReport& m) const { return "SpaceReport t" + N(m.term); }
 };
 
 }  // namespace

@@ -134,6 +134,7 @@ class TestMember final : LogDisk, Transport, Stopwatch, Clients, store::ReplySin
   [[nodiscard]] bool IsFreeingSpace() const override { return false; }
   void LimitSpares(uint64_t bytes) override { KV_CHECK(wal_->LimitSpares(bytes).ok()); }
   [[nodiscard]] uint64_t FileBytes() const override { return wal_->FileBytes(); }
+  [[nodiscard]] uint64_t AllocatedRoom() const override { return wal_->AllocatedRoom(); }
   [[nodiscard]] const disk::StoredLog& stored() const override { return wal_->stored(); }
   [[nodiscard]] Background& reader() override { return background_; }
   void Send(NodeId to, raft::Message message) override;

@@ -18,9 +18,11 @@ class FullDisk : public ThreeNodes {
       : ThreeNodes([most](Config& config) { config.feature_level_max = most; }) {}
 
   void SetFull(uint64_t id, bool is_full = true) {
+    SetFree(id, group.at(id).config().min_free_disk_bytes / 2 * (is_full ? 1 : 100));
+  }
+  void SetFree(uint64_t id, uint64_t bytes) {
     TestNode& node = group.at(id);
-    node.files().SetCapacity(node.files().UsedBytes() +
-                             node.config().min_free_disk_bytes / 2 * (is_full ? 1 : 100));
+    node.files().SetCapacity(node.files().UsedBytes() + bytes);
     node.node().room().LookAtMachine();
     group.Advance(100'000);
   }
@@ -59,19 +61,64 @@ TEST_F(FullDisk, TheLeaderStaysIfAllDisksFillUp) {
 }
 
 TEST_F(FullDisk, AVoterWithPriorityZeroTakesOver) {
+  SetPriority(follower, 0);
   SetPriority(third, 0);
+  SetFull(leader);
+  EXPECT_NE(LeaderAfter(1), leader);
+  EXPECT_EQ(TermNow(), first_term + 1);
+}
+
+TEST_F(FullDisk, TheLeaderStaysIfAMajorityNeedsAFullVoterAnyway) {
   SetFull(follower);
   SetFull(leader);
+  EXPECT_EQ(LeaderAfter(5), leader);
+  EXPECT_TRUE(At(third).Patiently("SET k v").starts_with("-MISCONF"));
+  EXPECT_EQ(At(third).Patiently("DEL k"), ":0\r\n");
+}
+
+TEST_F(FullDisk, ALeaderWithoutAFreeByteStepsAsideSoThatDeletionsWork) {
+  EXPECT_EQ(At(leader).Patiently("SET k v"), "+OK\r\n");
+  SetFull(follower);
+  SetFree(leader, 0);
   EXPECT_EQ(LeaderAfter(1), third);
+  EXPECT_TRUE(At(third).Patiently("SET k w").starts_with("-MISCONF"));
+  EXPECT_EQ(At(third).Patiently("DEL k"), ":1\r\n");
+}
+
+TEST_F(FullDisk, ALeaderWithSpaceNamesTheFullVoters) {
+  SetFull(follower);
+  EXPECT_EQ(At(leader).Patiently("SET k v"), "+OK\r\n");
+  SetFull(third);
+  EXPECT_TRUE(At(leader).Patiently("SET k w").starts_with("-MISCONF"));
+  const Room& room = group.at(leader).node().room();
+  EXPECT_TRUE(room.RefusesData());
+  EXPECT_EQ(room.ArrivalRefusal(1), "has too little free disk space");
+  const std::string info = At(leader)("RAFT INFO");
+  EXPECT_NE(info.find("shard_full"), std::string::npos) << info;
+  EXPECT_EQ(info.find("disk_full"), std::string::npos) << info;
+  EXPECT_EQ(group.at(leader).node().member().space().FullVoters(),
+            (std::vector{NodeId(std::min(follower, third)), NodeId(std::max(follower, third))}));
+}
+
+TEST_F(FullDisk, AReadOfAnExpiredKeyNeedsNoFreeByte) {
+  EXPECT_EQ(At(leader).Patiently("SET k v PX 900"), "+OK\r\n");
+  for (const uint64_t id : {leader, follower, third}) SetFree(id, 0);
+  EXPECT_EQ(LeaderAfter(2), leader);
+  EXPECT_TRUE(At(leader).Patiently("DEL other").starts_with("-MISCONF"));
+  EXPECT_EQ(At(follower).Patiently("GET k"), "$-1\r\n");
 }
 
 TEST_F(FullDisk, ANodeThatHasJustRecoveredIsBetterThanAFullOne) {
-  SetFull(third);
+  SetPriority(follower, 101);
   SetFull(leader);
   EXPECT_EQ(LeaderAfter(1), follower);
   SetFull(leader, false);
   SetFull(follower);
-  EXPECT_EQ(LeaderAfter(1), leader);
+  EXPECT_EQ(LeaderAfter(1), third);
+  // Both others have stepped aside within the last minute.
+  SetFull(follower, false);
+  SetFull(third);
+  EXPECT_NE(LeaderAfter(1), third);
 }
 
 TEST_F(FullDisk, AFullWinnerOfAnElectionPassesTheLeadershipOn) {

@@ -28,6 +28,9 @@ struct MessageLevel {
   static constexpr Level kAny = store::kFirstFeatureLevel;
 
   Level operator()(const raft::Message& message) const {
+    if (std::holds_alternative<raft::SpaceQuery>(message) ||
+        std::holds_alternative<raft::SpaceReport>(message))
+      return store::kSpaceReportLevel;
     const auto* const request = std::get_if<raft::Heartbeat>(&message);
     const auto* const reply = std::get_if<raft::HeartbeatReply>(&message);
     if (reply != nullptr && reply->priority == 0 && reply->fitness != raft::Fitness::kUnknown)

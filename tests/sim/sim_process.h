@@ -51,6 +51,7 @@ class SimProcess final : public replica::LogDisk,
   void LimitSpares(uint64_t bytes) override;
   [[nodiscard]] bool IsFreeingSpace() const override;
   [[nodiscard]] uint64_t FileBytes() const override { return booted.wal->FileBytes(); }
+  [[nodiscard]] uint64_t AllocatedRoom() const override { return booted.wal->AllocatedRoom(); }
   [[nodiscard]] const disk::StoredLog& stored() const override { return booted.wal->stored(); }
   [[nodiscard]] Background& reader() override { return reader_; }
   // replica::Background

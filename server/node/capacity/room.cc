@@ -29,8 +29,9 @@ const char* Room::Refusal(const store::CommandRow& row, store::Argv argv, uint8_
   if (OutOfMemory() && store::NeedsMemory(row, argv, around_.machine().feature_level())) {
     return store::kErrMaxmemory.data();
   }
-  const bool spent = disk_full_ && around_.member().disk_room().spent();
-  if (spent || (disk_full_ && store::MayAddData(row, argv))) {
+  const replica::Space space = DiskSpace();
+  if (space == replica::Space::kNone ||
+      (space == replica::Space::kForDeletions && store::MayAddData(row, argv))) {
     return "MISCONF Errors writing to the AOF file: No space left on device";
   }
   return nullptr;
@@ -263,7 +264,7 @@ bool Room::MustWait(const store::CommandRow& row, store::Argv argv) {
   const bool evicts = IsCrowded() && store::MayAddData(row, argv);
   const bool tells = MustTell() && store::RunsScript(row, argv);
   waited_for_ |= evicts || tells;
-  return evicts || tells;
+  return evicts || tells || around_.member().space().is_undecided();
 }
 
 // While the log writes entries, or one of these is under way, its end begins a turn.
@@ -278,6 +279,7 @@ bool Room::WantsTurn() const {
 // Until entries are applied, or are on the disk, or the log is cut.
 bool Room::MustSlowDown() const {
   return entries_.GrowthInFlight() > most_in_flight_ || around_.member().LogFillsMemory() ||
+         around_.member().space().is_undecided() ||
          around_.member().disk_room().HoldsWrites(entries_.GrowthInFlight());
 }
 
@@ -324,7 +326,7 @@ uint64_t Room::EvictableBytes() const {
 // The disk gets the keys twice: in the log, and in the next snapshot.
 std::string_view Room::ArrivalRefusal(uint64_t bytes) const {
   const replica::DiskRoom& disk = around_.member().disk_room();
-  if (disk_full_ || disk.free().value_or(store::kNoLimit) < disk.reserved() + 2 * bytes)
+  if (RefusesData() || disk.free().value_or(store::kNoLimit) < disk.reserved() + 2 * bytes)
     return "has too little free disk space";
   const uint64_t most = Limit();
   if (most != 0 && (OutOfMemory() || UsedBytes() + bytes > most + EvictableBytes()))
@@ -398,6 +400,14 @@ void Room::TellShortOfMemory() {
 
 // ---- disk ---------------------------------------------------------------------------------------
 
+replica::Space Room::DiskSpace() const {
+  const replica::Member& member = around_.member();
+  const replica::Space shard = member.space().shard();
+  if (!disk_full_) return shard;
+  return member.disk_room().spent() ? replica::Space::kNone
+                                    : std::min(shard, replica::Space::kForDeletions);
+}
+
 void Room::LookAtMachine() {
   const uint64_t refusals = around_.machine().stats().refused_for_memory.Get();
   if (std::exchange(hard_refusals_, refusals) != refusals) hard_refusal_at_ = around_.now().boot_us;
@@ -421,10 +431,11 @@ void Room::LookAtMachine() {
 
 void Room::SetDiskFull(bool full) {
   if (std::exchange(disk_full_, full) == full) return;
-  around_.host().Log(
-      full ? Host::Level::kWarning : Host::Level::kNotice,
-      full ? "less than min-free-disk is free: while this node leads, it refuses writes"
-           : "free disk space is above min-free-disk again");
+  around_.host().Log(full ? Host::Level::kWarning : Host::Level::kNotice,
+                     full ? "less than min-free-disk is free: writes are refused while this node "
+                            "leads, or is needed "
+                            "for a majority"
+                          : "free disk space is above min-free-disk again");
   around_.Happened({full ? "disk-full" : "disk-has-room", around_.member().core().term(), {}});
 }
 

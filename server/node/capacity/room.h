@@ -15,8 +15,9 @@
 // These checks come before the log, and see only requests. What a command does when it is applied
 // is bounded by the limits in its entry (store/command/bounds.h), which are computed here.
 //
-// When the disk is nearly full, the leader refuses writes before they are proposed. The rest of the
-// disk is kept for commands that free memory, because only a smaller snapshot frees the log.
+// When its own disk is nearly full, or a disk that a majority needs, the leader refuses writes
+// before they are proposed. The rest of those disks is kept for commands that free memory, because
+// only a smaller snapshot frees the log.
 #pragma once
 
 #include <algorithm>
@@ -112,9 +113,12 @@ class Room {
   void LookAtMachine();
   void SetDiskFull(bool full);
   [[nodiscard]] bool disk_full() const { return disk_full_; }
+  // As the leader, for lack of disk space.
+  [[nodiscard]] bool RefusesData() const { return DiskSpace() != replica::Space::kForAll; }
   [[nodiscard]] bool lacks_memory() const { return lacks_memory_; }
 
  private:
+  [[nodiscard]] replica::Space DiskSpace() const;
   [[nodiscard]] uint64_t LuaBytes(const MemoryFacts& facts) const;
   [[nodiscard]] uint64_t ConfiguredLimit() const {
     const uint64_t limit = Limit();

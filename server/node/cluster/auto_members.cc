@@ -75,6 +75,7 @@ void AutoMembers::Wish(bool vote) {
 // The core refuses what is not safe or not possible now, and the member asks again.
 void AutoMembers::OnWish(NodeId from, VoteWish wish) {
   using Kind = raft::Change::Kind;
+  if (wish.vote && !around_.member().space().MayPromote(from)) return;
   (void)around_.member().ProposeChange(
       {.kind = wish.vote ? Kind::kPromote : Kind::kDemote, .id = from});
 }

@@ -84,7 +84,7 @@ void Importer::ProposePieces(const store::ImportState& state) {
   // Before the first piece, the offset may be that of another stream.
   if (state.stage == Stage::kFollowing && state.pieces > reading.first)
     source_->Applied(state.offset);
-  while (reading.number - state.pieces < kPiecesUnderWay && !room_.disk_full()) {
+  while (reading.number - state.pieces < kPiecesUnderWay && !room_.RefusesData()) {
     if (!reading.next) reading.next = source_->Take();
     if (!reading.next) return;
     store::ImportPiece& piece = *reading.next;
