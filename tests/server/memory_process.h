@@ -29,6 +29,13 @@ class MemoryProcess : replica::LogDisk,
     if (auto base = std::exchange(held_base_, std::nullopt)) Compact(std::move(*base));
   }
 
+  // Does what the WAL's thread does when it is idle.
+  void TendSpares() { Check(booted_.wal->TendSpares().status()); }
+  [[nodiscard]] bool HasSpareSegment() const {
+    const disk::Wal& wal = *booted_.wal;
+    return wal.FileBytes() >= (wal.segment_count() + 1) * wal.stored().segment_bytes();
+  }
+
  protected:
   struct Seeds {
     uint64_t start = 0;
@@ -85,6 +92,7 @@ class MemoryProcess : replica::LogDisk,
   void CaughtUp() override { Check(booted_.wal->CaughtUp()); }
   void LimitSpares(uint64_t bytes) override { Check(booted_.wal->LimitSpares(bytes)); }
   [[nodiscard]] uint64_t FileBytes() const override { return booted_.wal->FileBytes(); }
+  [[nodiscard]] uint64_t AllocatedRoom() const override { return booted_.wal->AllocatedRoom(); }
   [[nodiscard]] const disk::StoredLog& stored() const override { return booted_.wal->stored(); }
   [[nodiscard]] Background& reader() override { return *this; }
   void Run(std::function<void()> work, std::function<void()> done) override {

@@ -1,0 +1,293 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The promises of docs/reference/consistency.md, "Full disks", on drawn shards and faults.
+// FULL_SHARD_FIRST and FULL_SHARD_SEEDS choose other seeds, and FULL_SHARD_TRACE=1 prints each
+// action.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <iostream>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "base/rng.h"
+#include "tests/base/environment.h"
+#include "tests/server/filling_shard.h"
+
+namespace kvorum::server {
+namespace {
+
+constexpr uint64_t kMinFree = FillingShard::kMinFreeBytes;
+constexpr Micros kSecond = FillingShard::kSecond;
+constexpr uint64_t kAmpleDisk = 40 << 20;
+constexpr size_t kValueBytes = 20'000;
+constexpr std::string_view kNoSpace = "-MISCONF Errors writing to the AOF file: No space left";
+
+class DrawnDisks : public testing::TestWithParam<uint64_t> {
+ protected:
+  template <class T>
+  T OneOf(const std::vector<T>& values) {
+    return values[rng_.Below(values.size())];
+  }
+  uint64_t AnyDisk() { return OneOf<uint64_t>({3 << 20, 4 << 20, 4 << 20, 6 << 20, kAmpleDisk}); }
+  std::vector<uint64_t> DrawDisks() {
+    std::vector<uint64_t> disks(OneOf<size_t>({3, 3, 5}));
+    for (uint64_t& disk : disks) disk = AnyDisk() + rng_.Below(kMinFree);
+    return disks;
+  }
+  std::string Noise(size_t bytes) {
+    std::string value(bytes, 0);
+    for (char& byte : value) byte = static_cast<char>(rng_.Next());
+    return value;
+  }
+  std::string Ask(const std::vector<std::string>& words) {
+    return shard_.Ask(OneOf(shard_.Running()), words);
+  }
+  void Note(const std::string& action) {
+    history_ += action + "; ";
+    if (NumberFromEnvironment("FULL_SHARD_TRACE", 0) != 0) std::cerr << action << State() << '\n';
+  }
+
+  // ---- the promises
+
+  bool Set(const std::string& key, size_t bytes) {
+    const std::string reply = Ask({"SET", key, Noise(bytes)});
+    if (reply == "+OK\r\n") return true;
+    EXPECT_TRUE(reply.starts_with(kNoSpace)) << "SET: " << reply;
+    EXPECT_TRUE(shard_.WasShort()) << "a write is refused beside a majority that has room";
+    return false;
+  }
+  bool Delete(const std::string& key) {
+    const std::string reply = Ask({"DEL", key});
+    EXPECT_TRUE(reply.starts_with(":") || reply.starts_with(kNoSpace)) << "DEL: " << reply;
+    return reply.starts_with(":");
+  }
+  // A transfer, or the leader's own snapshot, may have to end first.
+  bool DeleteSoon(const std::string& key) {
+    return shard_.RunUntil([&] { return HasFailure() || Delete(key); }, 3 * kSecond);
+  }
+  void Probe() {
+    EXPECT_EQ(Ask({"GET", "price"}), "$1\r\n7\r\n");
+    Set("light", OneOf<size_t>({1, 2'000}));
+    if (shard_.MajorityHasFree(kMinFree / 2)) {
+      EXPECT_TRUE(DeleteSoon("light")) << "DEL is refused although a majority can store it";
+    } else {
+      Delete("light");
+    }
+  }
+  void ExpectCalm() {
+    shard_.Run(4 * kSecond);
+    const NodeId leader = shard_.Leader();
+    ASSERT_NE(leader, NodeId());
+    const Term term = shard_.MemberOf(leader).core().term();
+    shard_.Run(11 * kSecond);
+    EXPECT_EQ(shard_.MemberOf(leader).core().term(), term) << "the leadership does not settle";
+    for (const NodeId id : shard_.Running())
+      EXPECT_EQ(shard_.Ask(id, {"GET", "price"}), "$1\r\n7\r\n") << "at node " << id.value();
+    Probe();
+  }
+
+  // ---- the actions
+
+  void Grow() {
+    Note("grow");
+    int refusals = 0;
+    for (auto left = OneOf<int>({30, 200, 200}); left > 0 && refusals < 4 && !HasFailure();
+         --left) {
+      if (Set(std::to_string(keys_), kValueBytes)) {
+        ++keys_;
+        continue;
+      }
+      ++refusals;
+      shard_.Run(kSecond / 2);
+    }
+  }
+
+  void FillWithOtherFiles() {
+    const bool is_slow = rng_.OneIn(1, 2);
+    std::map<NodeId, uint64_t> goals;
+    for (const NodeId id : shard_.Running()) {
+      if (rng_.OneIn(1, 2)) continue;
+      goals[id] = kMinFree / 10 * OneOf<uint64_t>({9, 6, 2, 0});
+      Note("fill " + std::to_string(id.value()) + " to " + std::to_string(goals[id]) +
+           (is_slow ? " slowly" : ""));
+    }
+    // Slowly: an eighth of min-free-disk takes longer than a measurement and a heartbeat.
+    for (uint64_t free = 2 * kMinFree; is_slow && free > 0 && !HasFailure();) {
+      free -= kMinFree / 16;
+      for (const auto& [id, goal] : goals) shard_.LeaveFree(id, std::max(free, goal));
+      Probe();
+      shard_.Run(kSecond * 4 / 10);
+    }
+    for (const auto& [id, goal] : goals) shard_.LeaveFree(id, goal);
+    has_other_files_ |= !goals.empty();
+  }
+
+  // The leader stops only if the others can elect another one.
+  void StopOne() {
+    const NodeId id = OneOf(shard_.Running());
+    if (2 * (shard_.Stopped().size() + 1) >= shard_.members().voters.size()) return;
+    const bool leads = id == shard_.Leader();
+    Note("stop " + std::to_string(id.value()));
+    shard_.Stop(id);
+    has_lacked_a_node_ = true;
+    if (leads && !shard_.MajorityCanElect()) Recover();
+  }
+
+  void StartAll() {
+    Note("start all");
+    for (const NodeId id : shard_.Stopped()) shard_.Start(id);
+  }
+
+  void RestartLeader() {
+    if (!shard_.MajorityCanElect()) return;
+    Note("restart the leader");
+    const NodeId leader = shard_.Leader();
+    shard_.Stop(leader);
+    shard_.Start(leader);
+  }
+
+  void AddLearner() {
+    if (!shard_.MajorityHasFree(kMinFree / 2)) return;
+    Note("add a learner");
+    EXPECT_NE(shard_.AddMember(AnyDisk(), /*stays_learner=*/true), NodeId());
+  }
+
+  void ReplaceFullVoter() {
+    std::vector<NodeId> full = shard_.Running();
+    std::erase_if(full, [&](NodeId id) { return !shard_.IsFull(id) || !IsVoter(id); });
+    if (full.empty() || !shard_.MajorityCanElect()) return;
+    const NodeId old = OneOf(full);
+    Note("replace " + std::to_string(old.value()));
+    const NodeId id = shard_.AddMember(kAmpleDisk, /*stays_learner=*/false);
+    ASSERT_NE(id, NodeId());
+    ASSERT_TRUE(shard_.RunUntil([&] { return IsVoter(id); }, 10 * kSecond));
+    ASSERT_TRUE(shard_.RunUntil([&] { return shard_.Leader() != NodeId(); }, kSecond));
+    // A transfer may be under way.
+    EXPECT_TRUE(shard_.RunUntil(
+        [&] { return shard_.Leader() != NodeId() && shard_.RemoveMember(old); }, kSecond / 10));
+  }
+
+  void Recover() {
+    Note("remove the other files");
+    shard_.RemoveOtherFiles();
+    StartAll();
+  }
+
+  // Deletes keys until the rest fits on the smallest disk.
+  void Drain() {
+    // A member that a majority has needed may have used the room for a snapshot.
+    const bool keeps_data = !has_lacked_a_node_ && !has_other_files_ && rng_.OneIn(2, 3);
+    const uint64_t fitting = (shard_.SmallestDisk() - 3 * kMinFree) * 10 / 22 / kValueBytes;
+    const uint64_t kept = keeps_data ? std::min(fitting, keys_) : 0;
+    Note("keep " + std::to_string(kept) + " of " + std::to_string(keys_));
+    if (kept == 0 && rng_.OneIn(1, 2)) {
+      ASSERT_TRUE(DeleteSoon("light"));
+      ASSERT_EQ(Ask({"FLUSHALL"}), "+OK\r\n");
+      return;
+    }
+    for (; keys_ > kept; --keys_) ASSERT_TRUE(DeleteSoon(std::to_string(keys_ - 1)));
+  }
+
+  bool IsVoter(NodeId id) { return !shard_.members().IsJoint() && shard_.members().IsVoter(id); }
+
+  bool AllHaveReturned() {
+    const NodeId leader = shard_.Leader();
+    return leader != NodeId() && std::ranges::all_of(shard_.Running(), [&](NodeId id) {
+             return !shard_.IsFull(id) &&
+                    shard_.MemberOf(id).applied() == shard_.MemberOf(leader).applied();
+           });
+  }
+
+  std::string State() {
+    std::string state;
+    for (const NodeId id : shard_.Running()) {
+      const replica::Member& member = shard_.MemberOf(id);
+      state += "\nnode " + std::to_string(id.value()) + (member.core().IsLeader() ? " leads" : "") +
+               (shard_.IsFull(id) ? " full" : "") + ": free " +
+               std::to_string(shard_.FreeBytes(id)) + ", used " +
+               std::to_string(shard_.at(id).files().UsedBytes()) + ", last index " +
+               std::to_string(member.core().log().last_index().value()) + ", snapshot " +
+               std::to_string(member.core().snapshot().index.value());
+    }
+    return state;
+  }
+  void TearDown() override { EXPECT_FALSE(HasFailure()) << history_ << State(); }
+
+  Rng rng_{GetParam()};
+  FillingShard shard_{DrawDisks()};
+  std::string history_;
+  uint64_t keys_ = 0;
+  bool has_other_files_ = false;
+  bool has_lacked_a_node_ = false;
+};
+
+TEST_P(DrawnDisks, TheShardStaysReadableAndHeals) {
+  ASSERT_EQ(Ask({"SET", "price", "7"}), "+OK\r\n");
+  const bool has_faults = rng_.OneIn(3, 4);
+  for (int action = 0; action < 6 && !HasFailure(); ++action) {
+    switch (rng_.Below(has_faults ? 11 : 6)) {
+      case 0:
+        RestartLeader();
+        break;
+      case 1:
+        AddLearner();
+        break;
+      case 2:
+        ReplaceFullVoter();
+        break;
+      case 6:
+      case 7:
+        FillWithOtherFiles();
+        break;
+      case 8:
+      case 9:
+        StopOne();
+        break;
+      case 10:
+        StartAll();
+        break;
+      default:
+        Grow();
+    }
+    if (!HasFailure()) ExpectCalm();
+  }
+  if (HasFailure()) return;
+  Recover();
+  ExpectCalm();
+  if (!HasFailure()) Drain();
+  if (HasFailure()) return;
+  ASSERT_TRUE(shard_.RunUntil([&] { return AllHaveReturned(); }, 45 * kSecond));
+  const uint64_t digest = shard_.at(shard_.Leader()).node().machine().Digest();
+  for (const NodeId id : shard_.Running())
+    EXPECT_EQ(shard_.at(id).node().machine().Digest(), digest) << "at node " << id.value();
+  shard_.Run(kSecond);
+  EXPECT_TRUE(Set("light", 1));
+}
+
+TEST(SmallFollower, SurvivesAnEntryThatIsLargerThanItsDisk) {
+  FillingShard shard({kAmpleDisk, kAmpleDisk, kAmpleDisk});
+  const NodeId leader = shard.Leader();
+  const NodeId small(leader.value() % 3 + 1);
+  shard.LeaveFree(small, 4 * kMinFree);
+  shard.Run(kSecond);
+  ASSERT_EQ(shard.Ask(leader, {"SET", "large", std::string(8 * kMinFree, 'v')}), "+OK\r\n");
+  EXPECT_TRUE(shard.IsFull(small));
+  ASSERT_EQ(shard.Ask(small, {"DEL", "large"}), ":1\r\n");
+  EXPECT_TRUE(shard.RunUntil(
+      [&] { return shard.MemberOf(small).applied() == shard.MemberOf(leader).applied(); },
+      20 * kSecond));
+  EXPECT_FALSE(shard.IsFull(small));
+}
+
+INSTANTIATE_TEST_SUITE_P(
+    Seeds, DrawnDisks,
+    [] {
+      const uint64_t first = NumberFromEnvironment("FULL_SHARD_FIRST", 1);
+      return testing::Range(first, first + NumberFromEnvironment("FULL_SHARD_SEEDS", 24));
+    }(),
+    testing::PrintToStringParamName());
+
+}  // namespace
+}  // namespace kvorum::server
