@@ -23,13 +23,14 @@ uint64_t LimitIn(const std::string& path) {
   return file >> bytes && bytes > 0 ? bytes : kUnlimited;
 }
 
-uint64_t TotalIn(const std::string& path) {
+// From a file whose lines are a name and a number of such units.
+uint64_t FieldIn(const std::string& path, std::string_view name, uint64_t unit = 1) {
   std::ifstream file(path);
   for (std::string line; std::getline(file, line);) {
-    if (!line.starts_with("MemTotal:")) continue;
-    uint64_t kib = 0;
-    std::istringstream(line.substr(9)) >> kib;
-    return kib == 0 ? kUnlimited : kib * 1024;
+    if (!line.starts_with(name)) continue;
+    uint64_t number = 0;
+    std::istringstream(line.substr(name.size())) >> number;
+    return number == 0 ? kUnlimited : number * unit;
   }
   return kUnlimited;
 }
@@ -52,11 +53,23 @@ uint64_t ResourceLimitIn(const std::string& path) {
   return least;
 }
 
+// Above memory.high, the kernel throttles a process that it cannot swap.
+uint64_t LimitOfVersion2(const std::string& folder) {
+  return std::min(LimitIn(folder + "/memory.max"), LimitIn(folder + "/memory.high"));
+}
+
+// A container sees only its own group. The kernel shows the limit of its task or pod there.
+uint64_t LimitOfVersion1(const std::string& folder) {
+  return std::min(LimitIn(folder + "/memory.limit_in_bytes"),
+                  FieldIn(folder + "/memory.stat", "hierarchical_memory_limit "));
+}
+
 // The limits of a control group also apply to all groups inside it. `group`: "/system.slice/x".
-uint64_t LimitOf(const std::string& mount, std::string group, const std::string& file) {
+uint64_t LimitOf(const std::string& mount, std::string group,
+                 uint64_t (*limit_in)(const std::string& folder)) {
   uint64_t least = kUnlimited;
   while (true) {
-    least = std::min(least, LimitIn(std::string(mount).append(group).append("/").append(file)));
+    least = std::min(least, limit_in(mount + group));
     const size_t slash = group.rfind('/');
     if (group.empty() || slash == std::string::npos) return least;
     group.resize(slash);
@@ -65,7 +78,7 @@ uint64_t LimitOf(const std::string& mount, std::string group, const std::string&
 
 // cgroups(7): a line is "0::/group" in version 2, "5:memory:/group" in version 1.
 uint64_t PhysicalLimit(const std::string& root) {
-  uint64_t least = TotalIn(root + "/proc/meminfo");
+  uint64_t least = FieldIn(root + "/proc/meminfo", "MemTotal:", 1024);
   std::ifstream groups(root + "/proc/self/cgroup");
   for (std::string line; std::getline(groups, line);) {
     const size_t first = line.find(':');
@@ -74,14 +87,9 @@ uint64_t PhysicalLimit(const std::string& root) {
     const std::string controllers = line.substr(first + 1, second - first - 1);
     const std::string mount = root + "/sys/fs/cgroup";
     const std::string group = line.substr(second + 1);
-    if (controllers.empty()) {
-      // Above memory.high, the kernel throttles a process that it cannot swap.
-      least = std::min(
-          {least, LimitOf(mount, group, "memory.max"), LimitOf(mount, group, "memory.high")});
-    }
-    if (controllers == "memory") {
-      least = std::min(least, LimitOf(mount + "/memory", group, "memory.limit_in_bytes"));
-    }
+    if (controllers.empty()) least = std::min(least, LimitOf(mount, group, LimitOfVersion2));
+    if (controllers == "memory")
+      least = std::min(least, LimitOf(mount + "/memory", group, LimitOfVersion1));
   }
   return least;
 }

@@ -56,6 +56,14 @@ TEST_F(MachineMemoryTest, TheFirstVersionOfControlGroups) {
   EXPECT_EQ(MachineMemory(root_), 300'000U);
 }
 
+TEST_F(MachineMemoryTest, AParentThatAContainerOfTheFirstVersionCannotSee) {
+  Write("proc/self/cgroup", "4:memory:/ecs/task/container\n");
+  Write("sys/fs/cgroup/memory/memory.limit_in_bytes", "9223372036854771712\n");
+  Write("sys/fs/cgroup/memory/memory.stat",
+        "rss 5\nhierarchical_memory_limit 200000\nhierarchical_memsw_limit 100000\n");
+  EXPECT_EQ(MachineMemory(root_), 200'000U);
+}
+
 TEST_F(MachineMemoryTest, FilesOnATmpfsTakeItsSizeOrTwoThirds) {
   Write("proc/self/cgroup", "0::/\n");
   Write("sys/fs/cgroup/memory.max", "900000\n");
