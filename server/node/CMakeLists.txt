@@ -1,5 +1,5 @@
 # The path of every request.
-set(KVORUM_HOT_SOURCES "^(session|dispatch|execute|push|audit)/")
+set(KVORUM_HOT_SOURCES "^(scheduling|session|dispatch|execute|push|audit)/")
 set(KVORUM_COLD_SOURCES "^(admission|backup/|cluster/|context/|edits/|migration/|redis_sync/|topology/(rejoin|shard_[gs]))")
 # Most edits are in this folder, and each compiles a whole unit again.
 set(KVORUM_UNIT_SOURCES 24)
@@ -41,7 +41,8 @@ kvorum_library(node HEADERS kvorum_node_headers
     cluster/client_survey.cc cluster/feature_teller.cc cluster/group_settings.cc cluster/leader_watch.cc
     cluster/commit_notices.cc cluster/link_check.cc cluster/liveness.cc cluster/move_check.cc cluster/neighbours.cc
     cluster/own_address.cc cluster/peer_survey.cc cluster/rival_watch.cc
-    session/buffer_pool.cc session/cost_model.cc session/fair_queue.cc session/scheduler.cc
+    scheduling/cost_model.cc scheduling/fair_queue.cc scheduling/scheduler.cc
+    session/buffer_pool.cc
     session/client_memory.cc session/hot_keys.cc session/login.cc session/profiler.cc
     session/request_queue.cc session/session.cc session/sessions.cc session/slow_log.cc
     session/split_risks.cc session/statistics.cc

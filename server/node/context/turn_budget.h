@@ -2,7 +2,7 @@
 //
 // Limits how long clients are served in one turn, by the clock and in bytes of replies. Heartbeats,
 // the disk and new clients wait for the end of the turn. A command is never interrupted.
-// server/node/session/scheduler.h decides which sessions get that time.
+// server/node/scheduling/scheduler.h decides which sessions get that time.
 #pragma once
 
 #include <cstddef>

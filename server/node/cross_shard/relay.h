@@ -22,7 +22,7 @@
 
 #include "server/node/execute/replies.h"
 #include "server/node/forward/carrier.h"
-#include "server/node/forward/send_window.h"
+#include "server/node/scheduling/send_window.h"
 #include "server/node/session/sessions.h"
 #include "server/node/session/statistics.h"
 #include "server/node/topology/shard_map_cache.h"

@@ -8,7 +8,7 @@
 
 #include "base/payload.h"
 #include "replica/seams.h"
-#include "server/node/session/scheduler.h"
+#include "server/node/scheduling/scheduler.h"
 
 namespace kvorum::server {
 

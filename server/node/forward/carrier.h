@@ -41,7 +41,7 @@
 #include "server/node/context/surroundings.h"
 #include "server/node/execute/reads.h"
 #include "server/node/execute/replies.h"
-#include "server/node/forward/send_window.h"
+#include "server/node/scheduling/send_window.h"
 #include "server/node/session/session.h"
 #include "store/machine.h"
 

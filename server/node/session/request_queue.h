@@ -15,7 +15,7 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "server/node/context/peer_message.h"
-#include "server/node/session/cost_model.h"
+#include "server/node/scheduling/cost_model.h"
 #include "server/node/session/request.h"
 
 namespace kvorum::server {

@@ -27,7 +27,7 @@
 #include "resp/reply.h"
 #include "server/config/limits.h"
 #include "server/node/context/peer_message.h"
-#include "server/node/session/account.h"
+#include "server/node/scheduling/account.h"
 #include "server/node/session/backlog.h"
 #include "server/node/session/exec_epilogue.h"
 #include "server/node/session/login.h"
@@ -103,7 +103,7 @@ struct OpenTransaction {
 enum class Stall : uint8_t {
   kNone,
   kOrder,    // earlier replies come first
-  kAccount,  // for time or memory (server/node/session/account.h)
+  kAccount,  // for time or memory (server/node/scheduling/account.h)
   kParked,   // for a ParkCause (server/node/session/park_timers.h)
   kSoon,     // its command is tried again in each turn
   kRoom,     // the log accepts no more for now, or memory

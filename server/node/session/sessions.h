@@ -16,9 +16,9 @@
 #include <vector>
 
 #include "server/node/context/surroundings.h"
+#include "server/node/scheduling/scheduler.h"
 #include "server/node/session/client_memory.h"
 #include "server/node/session/park_timers.h"
-#include "server/node/session/scheduler.h"
 #include "server/node/session/session.h"
 #include "server/node/session/statistics.h"
 

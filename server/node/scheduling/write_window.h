@@ -9,7 +9,7 @@
 #include <array>
 
 #include "base/time.h"
-#include "server/node/session/cost_model.h"
+#include "server/node/scheduling/cost_model.h"
 
 namespace kvorum::server {
 

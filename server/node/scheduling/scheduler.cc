@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/node/session/scheduler.h"
+#include "server/node/scheduling/scheduler.h"
 
 #include <algorithm>
 

@@ -15,9 +15,9 @@
 #include <limits>
 
 #include "server/node/context/surroundings.h"
-#include "server/node/session/cost_model.h"
-#include "server/node/session/fair_queue.h"
-#include "server/node/session/write_window.h"
+#include "server/node/scheduling/cost_model.h"
+#include "server/node/scheduling/fair_queue.h"
+#include "server/node/scheduling/write_window.h"
 
 namespace kvorum::server {
 

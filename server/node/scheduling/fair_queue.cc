@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/node/session/fair_queue.h"
+#include "server/node/scheduling/fair_queue.h"
 
 #include <algorithm>
 #include <ranges>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/node/session/cost_model.h"
+#include "server/node/scheduling/cost_model.h"
 
 #include <xxhash.h>
 #include <bit>

@@ -9,11 +9,11 @@
 #include <cstdint>
 
 #include "base/time.h"
-#include "server/node/session/cost_model.h"
+#include "server/node/scheduling/cost_model.h"
 
 namespace kvorum::server {
 
-// For server/node/session/fair_queue.h.
+// For server/node/scheduling/fair_queue.h.
 struct FairPlace {
   uint64_t ticket = 0;  // 0: the session does not wait
   Nanos finish = 0;     // the virtual time up to which it has been served
