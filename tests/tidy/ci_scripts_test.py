@@ -81,6 +81,10 @@ class Ci(Repository):
         self.assertIn("static test extended asan", done.stdout)
 
 
+def with_cause(page):
+    return page.replace("FAILED | |", "FAILED | The disk was full. | ")
+
+
 class Qualify(Repository):
     def setUp(self):
         super().setUp()
@@ -105,15 +109,17 @@ class Qualify(Repository):
         code, ran, results = self.qualify(cases="tsan) exit 1;; compat) echo 'OK (skipped=2)';;")
         self.assertEqual((code, len(ran), results), (1, 23, {"tsan": "FAILED", "compat": "skipped cases"}))
         self.commit("fix")
-        self.assertEqual(self.qualify(), (0, ["compat", "tsan"], {}))
+        self.assertEqual(self.qualify(), (1, ["compat", "tsan"], {"tsan": "NO CAUSE"}))
+        self.commit_page(with_cause)
         self.assertEqual(self.qualify("fuzz"), (0, ["fuzz"], {}))
 
     def test_a_pass_keeps_the_earlier_failure_and_its_log(self):
         self.qualify("tsan", cases="tsan) echo race; exit 1;;")
         self.commit("fix")
+        self.commit_page(with_cause)
         self.assertEqual(self.qualify("tsan")[2], {})
         self.assertRegex(self.output.stdout, r"\| tsan \| passed \| \w+ \| \d+ \| 2 \| 1 \|")
-        self.assertRegex(self.output.stdout, r"\| tsan \| 1 \| \w+ \| \d+ \| FAILED \| \|")
+        self.assertRegex(self.output.stdout, r"\| tsan \| 1 \| \w+ \| \d+ \| FAILED \| The disk was full. \|")
         self.assertRegex(self.output.stdout, r"== tsan: passed, \d+ min")
         self.assertEqual((self.root / "build/qualify/9.9.9/tsan.1.log").read_text(), "race\n")
 
@@ -123,7 +129,7 @@ class Qualify(Repository):
         self.assertEqual(self.qualify(), (1, ["mutants"], {"mutants": "FINDING"}))
         self.commit("unrelated")
         self.assertEqual(self.qualify("mutants"), (1, ["mutants"], {"mutants": "FINDING"}))
-        self.commit_page(lambda page: page.replace("FAILED | |", "FAILED | The disk was full. |"))
+        self.commit_page(with_cause)
         self.assertEqual(self.qualify(), (0, [], {}))
         self.assertEqual(self.output.stdout.count("The disk was full."), 1)
 
@@ -145,12 +151,26 @@ class Qualify(Repository):
 
     def test_another_clone_resumes_from_the_committed_page(self):
         self.qualify(cases="cross) exit 1;;")
-        self.commit_page()
+        self.commit_page(with_cause)
         self.commit("fix")
         shutil.rmtree(self.root / "build")
         self.assertEqual(self.qualify(), (0, ["cross"], {}))
         self.assertRegex(self.output.stdout, r"\| cross \| passed .* 2 \| 1 \|")
         self.assertEqual(self.qualify("fuzz", cases="fuzz) exit 1;;"), (1, ["fuzz"], {"fuzz": "FAILED"}))
+
+    def test_a_broken_row_is_an_error(self):
+        self.qualify("tsan", cases="tsan) exit 1;;")
+        self.commit_page(lambda page: page.replace("FAILED | |", "FAILED | The disk\nwas full. |"))
+        self.assertEqual(self.qualify(), (1, [], {}))
+        self.assertIn("not a row of an attempt", self.output.stdout)
+
+    def test_a_local_pass_does_not_hide_the_failure_of_another_clone(self):
+        self.qualify("tsan")
+        self.commit_page(lambda page: re.sub(r"passed \| \|", "FAILED | |", page))
+        self.assertEqual(self.qualify("fuzz")[2], {"tsan": "FAILED"})
+
+    def test_a_change_of_the_sources_ends_the_run(self):
+        self.assertEqual(self.qualify("tsan", "fuzz", cases="tsan) touch edited;;")[1], ["tsan"])
 
     def test_a_result_belongs_to_a_commit(self):
         self.assertEqual(self.qualify("tsan", cases="tsan) touch edited;;")[2]["tsan"], "sources changed")
