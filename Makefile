@@ -168,7 +168,7 @@ compat:         ##tests test client, queue and lock libraries, and the Helm char
 	@python3 tests/compat/growing.py build/release/bin/kvorum-server
 	@python3 tests/compat/elastic.py build/release/bin/kvorum-server
 	@python3 tests/compat/sharded.py build/release/bin/kvorum-server
-	@python3 tests/compat/failover.py build/release/bin/kvorum-server
+	@python3 tests/compat/failover.py build/release/bin/kvorum-server --systems kvorum
 	@python3 tests/compat/with_newer_servers.py build/release/bin/kvorum-server
 	@python3 tests/compat/valkey_cli_test.py build/release/bin/kvorum-server
 	@python3 tests/compat/container_test.py build/release/bin/kvorum-server
