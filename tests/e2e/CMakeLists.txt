@@ -57,8 +57,10 @@ kvorum_e2e(sharded_upgrade_test upgrade_test ALONE WITH ${SERVER})
 kvorum_e2e(cluster_import_test hardening_test slot_migration_test WITH ${SERVER})
 kvorum_e2e(cluster_jobs_test restore_model_test tool_connections_test WITH ${SERVER})
 kvorum_e2e(mixed_startup_test rejoin_test released_data_test released_scripts_test WITH ${SERVER})
-set_tests_properties(cluster_jobs_test rejoin_test released_data_test sharded_upgrade_test upgrade_test
+set_tests_properties(cluster_jobs_test rejoin_test released_data_test sharded_upgrade_test
   PROPERTIES TIMEOUT 600)
+# With the programs of all releases, it grows with each of them.
+set_tests_properties(upgrade_test PROPERTIES TIMEOUT 1200)
 # unittest also says "Ran 0 tests" when setUpClass fails, so only "OK" marks a skip.
 set_tests_properties(upgrade_test released_scripts_test PROPERTIES
   SKIP_REGULAR_EXPRESSION "Ran 0 tests in [0-9.]+s\n\nOK")
