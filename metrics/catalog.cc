@@ -143,8 +143,8 @@ void Catalog::AddGauge(const std::string& name, const std::string& help,
   registry_->Add(name, help, MetricType::Gauge, {}, std::move(read));
 }
 void Catalog::AddCounter(const std::string& name, const std::string& help,
-                         std::function<double()> read) {
-  registry_->Add(name, help, MetricType::Counter, {}, std::move(read));
+                         std::function<double()> read, const Labels& labels) {
+  registry_->Add(name, help, MetricType::Counter, labels, std::move(read));
 }
 void Catalog::AddInfo(const std::string& name, const std::string& help, const Labels& labels) {
   registry_->Add(name, help, MetricType::Gauge, labels,

@@ -44,7 +44,8 @@ class Catalog {
   void Remove(const std::string& label, const std::string& value);
   // `read` is called at each scrape, on the HTTP thread.
   void AddGauge(const std::string& name, const std::string& help, std::function<double()> read);
-  void AddCounter(const std::string& name, const std::string& help, std::function<double()> read);
+  void AddCounter(const std::string& name, const std::string& help, std::function<double()> read,
+                  const Labels& labels = {});
   // A constant 1, whose labels have the information.
   void AddInfo(const std::string& name, const std::string& help, const Labels& labels);
   // CPU, memory, descriptors and start time of this process, under their usual names.

@@ -38,6 +38,7 @@ Exporter::Exporter(const Config& config, const Node& node, const WalThread& wal_
       "kvorum_build_info", "Version of the running server.",
       {{"version", std::string(kVersion)}, {"redis_version", std::string(kRedisVersion)}});
   AddConsensus();
+  AddAdmission();
   AddExecution();
   AddDisk();
   AddClients();
@@ -96,6 +97,21 @@ void Exporter::AddConsensus() {
                election_timeout_us_, {}, 1e-6);
   catalog_.Add("kvorum_raft_uncommitted_bytes", "Bytes proposed but not yet committed.",
                uncommitted_bytes_);
+}
+
+void Exporter::AddAdmission() {
+  const NodeCounters& stats = node_.stats().count();
+  for (size_t i = 0; i < kAdmissionResources.size(); ++i) {
+    const metrics::Labels labels{{"resource", std::string(kAdmissionResources[i])}};
+    catalog_.Add("kvorum_admission_waiting_clients",
+                 "Clients whose next request waits for its share of a resource.",
+                 stats.admission[i].waiting, labels);
+    catalog_.AddCounter(
+        "kvorum_admission_wait_seconds_total",
+        "Time that all clients together have waited for their share of a resource.",
+        [&us = stats.admission[i].waited_us] { return static_cast<double>(us.Get()) / 1e6; },
+        labels);
+  }
 }
 
 void Exporter::AddExecution() {

@@ -58,6 +58,7 @@ class Exporter {
   };
 
   void AddConsensus();
+  void AddAdmission();
   void AddExecution();
   void AddDisk();
   void AddClients();

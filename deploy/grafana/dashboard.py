@@ -135,6 +135,9 @@ ROWS: dict[str, list[Panel]] = {
         graph("Connections", "short", "Open connections, and those that wait.",
               {**each_node("connected_clients"), "blocked": f"sum({gauge('blocked_clients')})",
                "waiting for a leader": f"sum({gauge('parked_clients')})"}),
+        graph("Waiting for admission", "short",
+              "Clients that wait for their share of a resource, on average. Greedy clients wait here.",
+              {"{{resource}}": rate("admission_wait_seconds_total", by="resource")}),
         graph("Client limits used", "percentunit", "At 100%, clients are refused or disconnected.",
               {f"maxclients {NODE}": f"{gauge('connected_clients')} / {gauge('maxclients')}",
                f"maxmemory-clients {NODE}":

@@ -42,7 +42,8 @@ kvorum_library(node HEADERS kvorum_node_headers
     cluster/commit_notices.cc cluster/link_check.cc cluster/liveness.cc cluster/move_check.cc cluster/neighbours.cc
     cluster/own_address.cc cluster/peer_survey.cc cluster/rival_watch.cc
     scheduling/cost_model.cc scheduling/fair_queue.cc scheduling/scheduler.cc
-    session/buffer_pool.cc
+    scheduling/send_window.cc
+    session/buffer_pool.cc session/request_cost.cc
     session/client_memory.cc session/hot_keys.cc session/login.cc session/profiler.cc
     session/request_queue.cc session/session.cc session/sessions.cc session/slow_log.cc
     session/split_risks.cc session/statistics.cc

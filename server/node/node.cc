@@ -201,7 +201,7 @@ void Node::EndTurn(Now time) {
                               parts_->notifications.tracking().clients() > 0 ||
                               parts_->notifications.pubsub().clients() > 0);
   TendGroups();
-  parts_->sessions.FreeClosed();
+  parts_->sessions.EndTurn();
   if (!parts_->stats.has_replies() && parts_->batches.empty()) return;
   const Micros took = stopwatch().Read() - began;
   parts_->batches.EndTurn(took);
@@ -432,6 +432,11 @@ bool Node::WantsTurn() const {
          parts_->replicas.WantsTurn() || parts_->slot_sender.WantsTurn() ||
          parts_->slot_receiver.WantsTurn() || parts_->sessions.memory().WantsTurn() ||
          parts_->sessions.scheduler().WantsTurn(parts_->batches.TakesWaiting());
+}
+
+std::string_view Node::BrokenInvariant() const {
+  return parts_->sessions.scheduler().BrokenInvariant(
+      !parts_->batches.empty(), parts_->carrier.pending() + parts_->relay.pending() != 0);
 }
 
 void Node::BeginDrain() { parts_->farewell.BeginDrain(); }

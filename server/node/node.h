@@ -92,6 +92,8 @@ class Node final : public Surroundings, private replica::Clients, private replic
   void PeerRefuses(NodeId peer);
   void EndTurn(Now time);
   [[nodiscard]] bool WantsTurn() const;
+  // For tests, between two turns: what is wrong with the admission of requests, or "".
+  [[nodiscard]] std::string_view BrokenInvariant() const;
   [[nodiscard]] Micros NextWakeup() const;
 
   // ---- clients --------------------------------------------------------------------------------

@@ -95,6 +95,32 @@ TEST_P(DrawnLoad, ALightClientWaitsBrieflyAndGreedyOnesShareTheRest) {
   }
 }
 
+TEST_P(DrawnLoad, AClientOfAnySizeSharesTheLinkWithBulkJobs) {
+  const Via via = AnyRoute();
+  const auto padding = OneOf<size_t>({2'000, 4'000});
+  const std::string busy_loop = "for i = 1, 4 do redis.call('GET', KEYS[1]) end return 1";
+  const auto job = Always({"EVAL", "redis.call('INCR', KEYS[2]) " + busy_loop, "2", "{b}missing",
+                           "{b}done", std::string(padding, 'j')});
+  std::vector<LoadedClient*> jobs(OneOf<size_t>({1, 3}));
+  for (LoadedClient*& one : jobs) one = &Start({via, job, 2 * kCarriedBytes / padding});
+  RunFor(kOneSecond / 10);
+  const auto bytes = OneOf<size_t>({10, 2'000, 30'000});
+  const LoadedClient& light = Start({via, Always({"SET", "{b}session", std::string(bytes, 's')})});
+  RunFor(kOneSecond / 2);
+  EXPECT_EQ(light.trouble, "");
+  EXPECT_GE(light.replies, 5U);
+  EXPECT_LE(light.longest_round, 100'000);
+  for (const LoadedClient* const one : jobs) {
+    EXPECT_GT(one->replies, 0U);
+    EXPECT_EQ(one->trouble, "");
+  }
+  const auto waited = [&](size_t resource) {
+    return NodeFor(via).node().stats().count().admission[resource].waited_us.Get();
+  };
+  EXPECT_GT(waited(static_cast<size_t>(via == Via::kLeader ? Resource::kLog : Resource::kLink)),
+            0U);
+}
+
 TEST_P(DrawnLoad, ClientsOfAFullCacheWaitForMemory) {
   const auto memory = OneOf<uint64_t>({64'000'000, 96'000'000});
   for (uint64_t id = 1; id <= 4; ++id) group().at(id).SetProcess(memory, 4'000'000);

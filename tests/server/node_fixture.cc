@@ -90,12 +90,15 @@ void TestNode::Turn() {
     Input(std::move(delayed_.front().second));
   RunInputs();
   node_->EndTurn(now());
+  const std::string_view broken = node_->BrokenInvariant();
+  KV_CHECK_MSG(broken.empty(), broken);
   node_->sessions().Flush([this](Session& session) { Flush(session); });
   RunJobs();
 }
 
 bool TestNode::Check(const Status& status) {
-  KV_CHECK(status.ok());
+  KV_CHECK_MSG(status.ok(),
+               "node " + std::to_string(config_.node_id.value()) + ": " + status.message());
   return true;
 }
 

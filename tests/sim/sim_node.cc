@@ -443,6 +443,8 @@ void SimNode::EndTurn(uint64_t life) {
   SimProcess& process = *process_;
   process.node->EndTurn(Clocks());
   process.invariants.Check(process.node->member().core());
+  const std::string_view broken = process.node->BrokenInvariant();
+  KV_CHECK_MSG(broken.empty(), broken);
   world_.WatcherOf(id_).TurnEnded(*this);
   CheckReplies();
   CheckClients();

@@ -30,6 +30,8 @@ def of_store(*rooms):
 def of_node(*layers: str) -> tuple[tuple[str, ...], tuple[str, ...]]:
     """The arrows of a layer of server/node/: what is below the node, and these layers."""
     below = ("base", "resp", "raft", "disk", "store", "replica", "server/config", "server/startup")
+    if "session" in layers:  # each session has an account
+        layers += ("scheduling",)
     return below + tuple(f"server/node/{name}" for name in layers), ()
 
 
@@ -81,7 +83,8 @@ ARROWS = {
     "server/node/push": of_node("cluster", "session", "topology", "context"),
     "server/node/capacity": of_node("cluster", "topology", "context"),
     "server/node/cluster": of_node("session", "topology", "context"),
-    "server/node/session": of_node("topology", "context"),
+    "server/node/session": of_node("scheduling", "topology", "context"),
+    "server/node/scheduling": (("base",), ("raft/limits.h", "server/config/limits.h")),
     "server/node/topology": of_node("context"),
     "server/node/context": of_node(),
     "server/commands": (("base", "resp", "raft", "disk", "store", "replica", "server/config",

@@ -61,8 +61,9 @@ Verdict Relay::Take(Session& session, const Request& request, const store::Comma
     visits_[id] = {.session = &session, .host = host, .shard = groups_.far_nodes().at(host).branch};
   }
   Visit& visit = visits_.at(id);
-  SendWindow& window = windows_[host];
-  if (!window.Admits(session, request) || around_.wire().QueuedBytes(host) >= kCarriedBytes)
+  SendWindow& window = sessions_.scheduler().WindowTo(host);
+  if (around_.wire().QueuedBytes(host) >= kCarriedBytes ||
+      !Sessions::MaySend(window, session, request))
     return sessions_.Stalled(session, Stall::kPeer);
 
   const auto kind = HasEffect(row) ? RequestQueue::Kind::kWrite : RequestQueue::Kind::kRemoteRead;

@@ -124,7 +124,6 @@ class Relay {
   uint64_t last_visit_ = 0;
   size_t pending_ = 0;
   size_t blocked_ = 0;
-  std::map<NodeId, SendWindow> windows_;
   std::map<uint64_t, Visit> visits_;
   std::list<Visit> abandoned_;
   std::map<NodeId, MissingFence> fences_;  // by host

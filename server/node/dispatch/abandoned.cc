@@ -40,7 +40,7 @@ bool AbandonedRequests::HungUp(Session& session) const {
   const bool was_paused = now < catching_up_until_;
   if (was_paused) session.NoteLongWait();
   if (std::exchange(session.hung_up, true) || was_paused) return false;
-  sessions_.scheduler().NoteGivenUp(session);
+  sessions_.scheduler().NoteGivenUp(session.account);
   if (session.blocked != nullptr) return false;
   // A relayed client's own node has decided that, if it leaves with open writes.
   if (session.link != nullptr && WaitsHere(session.source)) {

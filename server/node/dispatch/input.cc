@@ -22,6 +22,8 @@ void Input::ProcessSessions() {
   budget_.BeginTurn(around_.stopwatch().Read());
   sessions_.scheduler().BeginTurn();
   sessions_.GrantMemory();
+  // These are dirty too, and would be stalled again in the order of that list.
+  while (!budget_.TurnIsOver() && VisitNext(Resource::kLink)) budget_.BeginShare();
   if (waiting_go_first_) VisitWaiting();
   const bool had_time = !budget_.TurnIsOver();
   VisitDirty();
@@ -34,12 +36,17 @@ void Input::ProcessSessions() {
 void Input::VisitWaiting() {
   for (const Resource resource : {Resource::kLog, Resource::kTurn}) {
     while (!budget_.TurnIsOver() && (resource == Resource::kTurn || batches_.TakesWaiting())) {
-      Session* const session = sessions_.scheduler().VisitNext(resource);
-      if (session == nullptr) break;
-      reads_.ServeHeads(*session);
-      Process(*session);
+      if (!VisitNext(resource)) break;
     }
   }
+}
+
+bool Input::VisitNext(Resource resource) {
+  const Account* const account = sessions_.scheduler().VisitNext(resource);
+  if (account == nullptr) return false;
+  reads_.ServeHeads(*account->session);
+  Process(*account->session);
+  return true;
 }
 
 void Input::VisitDirty() {
@@ -54,7 +61,7 @@ void Input::VisitDirty() {
       break;  // stop before a session is visited, because each visit executes something
     Sessions::BeginProcessing(*sessions[done]);
     budget_.BeginShare();
-    sessions_.scheduler().BeginVisit(*sessions[done]);
+    sessions_.BeginVisit(*sessions[done]);
     Process(*sessions[done]);
   }
   sessions_.ReturnDirty(sessions.subspan(done));
@@ -117,7 +124,7 @@ bool Input::MayDispatch(Session& session) {
     return false;
   }
   return session.blocked != nullptr ||
-         sessions_.scheduler().Admit(session, Resource::kTurn, kRequestNs);
+         sessions_.scheduler().Admit(session.account, Resource::kTurn, kRequestNs);
 }
 
 // True: nothing is left that must run before unparsed input.

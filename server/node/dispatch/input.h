@@ -34,6 +34,8 @@ class Input {
  private:
   void VisitDirty();
   void VisitWaiting();
+  // False: no session may go now.
+  bool VisitNext(Resource resource);
   void Process(Session& session);
   void WaitForLink(Session& session);
   bool MayDispatch(Session& session);

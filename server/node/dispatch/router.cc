@@ -132,8 +132,8 @@ bool Router::HasEnded(ParkCause::Kind cause) const {
 bool Router::MayBeginBlocking(Session& session, const Request& request,
                               const store::CommandRow& row) {
   const Resource resource = row.route == store::Route::kWrite ? Resource::kLog : Resource::kTurn;
-  const Nanos cost = sessions_.scheduler().Expect(session, resource, row, request).ns;
-  return cost <= kQuantumNs || sessions_.scheduler().Admit(session, resource, cost);
+  const Nanos cost = sessions_.Expect(session, resource, row, request).ns;
+  return cost <= kQuantumNs || sessions_.scheduler().Admit(session.account, resource, cost);
 }
 
 // A command that may wait comes here each time that it is tried.
@@ -182,7 +182,7 @@ Next Router::CallHandler(Session& session, const Request& request, const store::
   row.local(call);
   reply.EndLimit(/*executed=*/true);
   const Micros took = timer.Stop(bytes.size());
-  sessions_.scheduler().NoteRun(session, cost, took, bytes.size());
+  sessions_.scheduler().NoteRun(session.account, cost, took, bytes.size());
   if (!std::holds_alternative<next::Again>(call.next)) {
     timer.Report(session, took, bytes.size());
   }
@@ -195,7 +195,7 @@ std::string Router::RunDeferred(Session& session, const Request& request,
   const std::string denial =
       access_.MayDeny(session) ? access_.CheckAgain(session, row, request) : "";
   if (denial.empty()) {
-    const RequestCost cost = sessions_.scheduler().Expect(session, Resource::kTurn, row, request);
+    const RequestCost cost = sessions_.Expect(session, Resource::kTurn, row, request);
     KV_CHECK(std::holds_alternative<next::Reply>(CallHandler(session, request, row, cost, bytes)));
   } else {
     resp::Reply(&bytes, request.protocol).Error(denial);
@@ -219,10 +219,10 @@ Verdict Router::RunLocal(Session& session, const Request& request, const store::
     sessions_.MarkDirty(session);
     return sessions_.Stalled(session, Stall::kOrder);
   }
-  RequestCost cost = sessions_.scheduler().Expect(session, Resource::kTurn, row, request);
+  RequestCost cost = sessions_.Expect(session, Resource::kTurn, row, request);
   // An operator's command does not wait behind the load that it is meant to end.
   if (row.Has(store::kFlagAdmin)) cost.ns = 0;
-  if (!sessions_.scheduler().Admit(session, Resource::kTurn, cost.ns))
+  if (!sessions_.scheduler().Admit(session.account, Resource::kTurn, cost.ns))
     return sessions_.Stalled(session, Stall::kAccount);
   if (row.Has(store::kFlagDeferred) && session.Owed()) {
     replies_.Defer(session, request, row);
@@ -286,9 +286,9 @@ bool Router::BypassesBacklog(const Session& session, const Request& request,
   if (!row.TakesKeys() || row.Has(store::kFlagShowsKeyUse) || session.tracking != nullptr ||
       session.blocked != nullptr)
     return false;
-  const RequestCost cost = sessions_.scheduler().Expect(session, Resource::kTurn, row, request);
+  const RequestCost cost = sessions_.Expect(session, Resource::kTurn, row, request);
   const bool is_known = cost.ns > 0 || row.Has(store::kFlagFast);
-  return is_known && sessions_.scheduler().IsLight(session, cost);
+  return is_known && sessions_.scheduler().IsLight(session.account, cost);
 }
 
 Verdict Router::RunRead(Session& session, const Request& request, const store::CommandRow& row) {
@@ -365,7 +365,7 @@ Verdict Router::RunWrite(Session& session, const Request& request, const store::
 Verdict Router::Propose(Session& session, const Request& request, const store::CommandRow& row) {
   Scheduler& scheduler = sessions_.scheduler();
   const size_t bytes = request.bytes();
-  const WriteCost cost{scheduler.Expect(session, Resource::kLog, row, request),
+  const WriteCost cost{sessions_.Expect(session, Resource::kLog, row, request),
                        session.queue.new_read_ns(), static_cast<uint32_t>(bytes)};
   batches_.MakeRoom(cost.ns());
   if (!batches_.log_has_room() || room_.MustWait(row, request.argv) ||
@@ -377,7 +377,7 @@ Verdict Router::Propose(Session& session, const Request& request, const store::C
       row.timeout != store::Timeout::kNone && cost.ns() <= kQuantumNs && !session.Owed();
   // Each byte takes about a nanosecond on its way to the disks.
   if (!has_begun && !is_cheap_pop && !waiters_.Involves(session, request) &&
-      !scheduler.Admit(session, Resource::kLog, cost.ns() + static_cast<Nanos>(bytes)))
+      !scheduler.Admit(session.account, Resource::kLog, cost.ns() + static_cast<Nanos>(bytes)))
     return sessions_.Stalled(session, Stall::kAccount);
   const WaiterQueues::Admission admission = waiters_.Admit(session, request, row);
   if (admission == WaiterQueues::Admission::kLater)
@@ -455,7 +455,8 @@ Verdict Router::ForwardToLeader(Session& session, const Request& request,
   }
   if (carrier_.Refused(to.term)) return Park(session, request);
   if (carrier_.LacksSlots()) return AwaitEntry(session, request);
-  if (!carrier_.window().Admits(session, request)) return sessions_.Stalled(session, Stall::kPeer);
+  if (!Sessions::MaySend(sessions_.scheduler().WindowTo(), session, request))
+    return sessions_.Stalled(session, Stall::kPeer);
   stats_.count().forwarded.Add();
   carrier_.Carry(session, request, row, to);
   if (row.route == store::Route::kLocal) session.queue.Seal();

@@ -38,7 +38,7 @@ void BatchSink::End(uint32_t command) {
                                  now - last_end_, replies_.written().size());
   }
   if (!IsBoundToTerm(session.source)) stats_.CountExecution(*waiter.row, now - last_end_);
-  scheduler_.NoteApplied(session, waiter.cost, now - last_end_);
+  scheduler_.NoteApplied(session.account, waiter.cost, now - last_end_);
   last_end_ = now;
   session.last_write = index_;
   session.Confirm();

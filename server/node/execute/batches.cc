@@ -61,7 +61,7 @@ void Batches::AddWrite(Session& session, const Request& request, const store::Co
     subscribers_.BeforeWrite(row, request.argv, *this);
   const store::Origin origin{session.remote.node, session.remote.start, request.sequence};
   const Destination log = replies_.To(Destination::Kind::kThisShard);
-  scheduler_.NoteProposed(session, cost);
+  scheduler_.NoteProposed(session.account, cost);
   open_.waiters.push_back({&session,
                            replies_.Add(session, RequestQueue::Kind::kWrite, request, &row, log),
                            &row, cost});

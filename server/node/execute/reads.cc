@@ -145,11 +145,11 @@ Reads::Outcome Reads::Execute(const Moment& moment, Session& session, const Requ
   if ((access_.MayDeny(session) || gone) && Skip(session, request, row, place))
     return Outcome::kDone;
   Scheduler& scheduler = sessions_.scheduler();
-  const RequestCost cost = scheduler.Expect(session, Resource::kTurn, row, request);
+  const RequestCost cost = sessions_.Expect(session, Resource::kTurn, row, request);
   // A queued read was parsed in an earlier visit.
   const Nanos ns = cost.ns + (place == kNotQueued ? 0 : kRequestNs);
   if (moment.may_wait &&
-      (session.account.reply.waits() || !scheduler.Admit(session, Resource::kTurn, ns)))
+      (session.account.reply.waits() || !scheduler.Admit(session.account, Resource::kTurn, ns)))
     return Outcome::kWaits;
   CommandTimer timer(around_.stopwatch(), budget_, stats_, row, request);
   resp::Reply* const wanted = replies_.BeginReply(session, request, place);
@@ -162,7 +162,7 @@ Reads::Outcome Reads::Execute(const Moment& moment, Session& session, const Requ
   const bool exact = around_.machine().Read(row, request.argv, request.database, moment.time, reply,
                                             &inner_, session.login.limits.get(), mode);
   const Micros took = timer.Stop(replies_.reply_bytes());
-  scheduler.NoteRun(session, cost, took, replies_.reply_bytes());
+  scheduler.NoteRun(session.account, cost, took, replies_.reply_bytes());
   if (!exact) {
     replies_.DropReply();
     around_.machine().reads().Forget();
@@ -273,7 +273,7 @@ void Reads::Serve() {
   for (; done < readers_.size() && !budget_.TurnIsOver(); ++done) {
     if (done % store::Machine::kKeysAhead == 0) FetchHeads(std::span(readers_).subspan(done));
     if (readers_[done]->account.WaitsFor(Resource::kTurn)) continue;
-    sessions_.scheduler().BeginVisit(*readers_[done]);
+    sessions_.BeginVisit(*readers_[done]);
     ServeHeads(*readers_[done]);
   }
   sessions_.scheduler().EndVisit();

@@ -44,7 +44,7 @@ bool Replies::MayPassReads(Session& session) const {
     const BorrowedArgv argv = read.request.arguments();
     const size_t present = around_.machine().ExpectedReply(*read.row, argv, read.request.database);
     const RequestCost expected =
-        sessions_.scheduler().Expect(session, Resource::kTurn, *read.row, read.request.With(argv));
+        sessions_.Expect(session, Resource::kTurn, *read.row, read.request.With(argv));
     // An earlier write of the queue may be about to set the key.
     return RequestQueue::Cost{expected.ns, std::max(present, queue.largest_write())};
   });

@@ -115,8 +115,8 @@ class Carrier::LogWatcher final : public store::ReplySink {
   resp::Reply unread_ = resp::Reply::Discard();
 };
 
-Carrier::Carrier(Surroundings& around, Statistics& stats, const Sessions& sessions,
-                 Replies& replies, Reads& reads, InnerCounts& inner, uint64_t start)
+Carrier::Carrier(Surroundings& around, Statistics& stats, Sessions& sessions, Replies& replies,
+                 Reads& reads, InnerCounts& inner, uint64_t start)
     : around_(around),
       stats_(stats),
       sessions_(sessions),
@@ -171,7 +171,7 @@ void Carrier::Carry(Session& session, const Request& request, const store::Comma
   pending.leader = leader;
   pending.term = to.term;
   pending.at = around_.member().answer_clock().At(around_.now().boot_us);
-  pending.share = window_.Take(request.bytes());
+  pending.share = sessions_.scheduler().WindowTo().Take(request.bytes());
   const Micros deadline = session.retries.Deadline(request.sequence).value_or(0);
   if (pending.blocking && deadline != 0) deadlines_[sequence] = deadline + kBlockingGraceUs;
   outgoing_[leader].sequences.push_back(sequence);

@@ -50,7 +50,7 @@ namespace kvorum::server {
 class Carrier {
  public:
   // The node's id and `start` make the origin ids.
-  Carrier(Surroundings& around, Statistics& stats, const Sessions& sessions, Replies& replies,
+  Carrier(Surroundings& around, Statistics& stats, Sessions& sessions, Replies& replies,
           Reads& reads, InnerCounts& inner, uint64_t start);
   ~Carrier();
 
@@ -90,7 +90,6 @@ class Carrier {
     return slots_at_.term == around_.member().core().term() &&
            around_.machine().applied() < slots_at_.index;
   }
-  [[nodiscard]] const SendWindow& window() const { return window_; }
   [[nodiscard]] size_t pending() const { return pending_.size(); }
   [[nodiscard]] uint64_t start() const { return start_; }
 
@@ -155,7 +154,7 @@ class Carrier {
 
   Surroundings& around_;
   Statistics& stats_;
-  const Sessions& sessions_;
+  Sessions& sessions_;
   Replies& replies_;
   Reads& reads_;
   InnerCounts& inner_;
@@ -166,10 +165,9 @@ class Carrier {
   bool lags_ = false;
   Term refused_term_;
   raft::Proposed slots_at_;
-  Index looked_to_;    // FindCommitted has looked at the entries up to here
-  Index answered_to_;  // the newest entry for which a leader has sent a reply
-  Index left_at_;      // the log is that of kOtherGroup up to here
-  SendWindow window_;
+  Index looked_to_;                       // FindCommitted has looked at the entries up to here
+  Index answered_to_;                     // the newest entry for which a leader has sent a reply
+  Index left_at_;                         // the log is that of kOtherGroup up to here
   std::map<uint64_t, Pending> pending_;   // by sequence
   std::map<uint64_t, Micros> deadlines_;  // of forwarded WAITs, by sequence
   std::deque<Answered> answered_;         // in the order of the log

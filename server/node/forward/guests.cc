@@ -91,7 +91,7 @@ void Guests::OnClose(NodeId from, const ForwardClose& close) {
   const auto it = sessions_of_.find({from, close.client});
   if (it == sessions_of_.end()) return;
   Session& session = *it->second;
-  sessions_.scheduler().NoteGivenUp(session);
+  sessions_.scheduler().NoteGivenUp(session.account);
   if (close.may_read) {
     session.account.may_have_timed_out = true;
     return;

@@ -13,6 +13,9 @@
 
 namespace kvorum::server {
 
+class SendWindow;
+struct Session;
+
 // For server/node/scheduling/fair_queue.h.
 struct FairPlace {
   uint64_t ticket = 0;  // 0: the session does not wait
@@ -51,6 +54,7 @@ struct BusyPeriod {
 };
 
 struct Account {
+  Session* session = nullptr;  // the scheduler never looks at it
   Nanos used = 0;
   Micros heavy_until = 0;  // so long, it does not count as a light client
   BusyPeriod busy;
@@ -60,13 +64,15 @@ struct Account {
   bool may_have_timed_out = false;  // see AbandonedRequests::Broken
   BufferClaim request;
   BufferClaim reply;
-  std::array<FairPlace, 2> places;  // by Resource
+  std::array<FairPlace, 3> places;  // by Resource
+  SendWindow* awaited_window = nullptr;
   Upload upload;
   SessionCosts costs;
 
   [[nodiscard]] bool WaitsFor(Resource resource) const {
     return places[static_cast<size_t>(resource)].waits();
   }
+  // A session that waits for a link is stalled instead, because its route may change.
   [[nodiscard]] bool Waits() const {
     return places[0].waits() || places[1].waits() || request.waits() || reply.waits();
   }

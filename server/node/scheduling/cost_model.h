@@ -8,18 +8,15 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "server/node/session/request.h"
+#include "server/node/scheduling/limits.h"
 
 namespace kvorum::server {
 
-using Nanos = int64_t;
-inline constexpr Nanos kNsPerUs = 1000;
-inline constexpr Nanos kUnknownWriteNs = 250'000;
-
-// Where a request is executed.
+// What a request waits for.
 enum class Resource : uint8_t {
-  kTurn,  // at once, on this node's thread
-  kLog,   // when its entry is committed
+  kTurn,  // it runs at once, on this node's thread
+  kLog,   // it runs when its entry is committed
+  kLink,  // it is sent to another node
 };
 
 struct RequestCost {
@@ -59,8 +56,14 @@ struct SessionCosts {
 
 class CostModel {
  public:
-  [[nodiscard]] RequestCost Expect(const SessionCosts& own, Resource resource,
-                                   const store::CommandRow& row, const Request& request) const;
+  // nullptr: no request of this kind has been measured lately.
+  [[nodiscard]] const CostEstimate* Find(const SessionCosts& own, uint32_t kind) const {
+    for (const CostEstimate* const known :
+         {&own.kinds[kind % own.kinds.size()], &kinds_[kind % kinds_.size()]}) {
+      if (known->kind() == kind) return known;
+    }
+    return nullptr;
+  }
   // Returns the cost that the session is charged.
   Nanos Learn(SessionCosts& own, const RequestCost& expected, Nanos measured);
 

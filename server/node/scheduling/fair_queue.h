@@ -9,51 +9,52 @@
 #include <map>
 #include <utility>
 
-#include "server/node/session/session.h"
+#include "server/node/scheduling/facts.h"
 
 namespace kvorum::server {
 
-// A session that is taken from the queue gets this much time, or one command.
-inline constexpr Nanos kQuantumNs = 250'000;
-
 class FairQueue {
  public:
-  explicit FairQueue(Resource resource) : resource_(resource) {}
+  FairQueue(Resource resource, const SchedulerFacts& facts) : resource_(resource), facts_(facts) {}
 
   [[nodiscard]] bool empty() const { return size_ == 0; }
+  [[nodiscard]] size_t size() const { return size_; }
   // `cost` is that of its next request. `continues`: the session has just had a quantum.
-  void Join(Session& session, Nanos cost, bool continues, Micros now);
-  void Leave(Session& session);
+  void Join(Account& account, Nanos cost, bool continues);
+  void Leave(Account& account);
   [[nodiscard]] bool NextIsShort() const { return !empty() && &NextBand() == &bands_[kShort]; }
   // The queue must not be empty.
-  Session& TakeNext(Micros now);
+  Account& TakeNext();
   // A negative cost corrects an estimate. Time that nobody else wants is free.
-  void Charge(Session& session, Nanos cost) {
-    if (!empty()) ChargeContended(session, cost);
+  void Charge(Account& account, Nanos cost) {
+    if (!empty()) ChargeContended(account, cost);
   }
   // The session's client has closed the connection, probably after a timeout.
-  void NoteGivenUp(Session& session, Micros now);
+  void NoteGivenUp(Account& account);
   // A client has timed out, and the rest of its pipeline is dropped.
   void NoteDroppedPipeline();
+  // Each account is where its place says.
+  [[nodiscard]] bool IsConsistent() const;
 
  private:
   enum BandName : uint8_t { kShort, kBulk, kLate };
   struct Band {
     Nanos stride;  // the inverse of its share
     Nanos served = 0;
-    std::map<std::pair<Nanos, uint64_t>, Session*> sessions{};  // by rank and ticket
+    std::map<std::pair<Nanos, uint64_t>, Account*> accounts{};  // by rank and ticket
   };
 
-  [[nodiscard]] FairPlace& PlaceOf(Session& session) const {
-    return session.account.places[static_cast<size_t>(resource_)];
+  [[nodiscard]] FairPlace& PlaceOf(Account& account) const {
+    return account.places[static_cast<size_t>(resource_)];
   }
   [[nodiscard]] const Band& NextBand() const;
-  void ChargeContended(Session& session, Nanos cost);
-  [[nodiscard]] Session& ShortestPipeline() const;
+  void ChargeContended(Account& account, Nanos cost);
+  [[nodiscard]] Account& ShortestPipeline() const;
   void SetLateAside(Band& band, Micros now);
 
   Resource resource_;
-  std::array<Band, 3> bands_{{{.stride = 1}, {.stride = 1}, {.stride = 16}}};
+  const SchedulerFacts& facts_;
+  std::array<Band, 3> bands_{{{.stride = 1}, {.stride = 1}, {.stride = kLateStride}}};
   size_t size_ = 0;
   Nanos virtual_time_ = 0;
   uint64_t last_ticket_ = 0;

@@ -13,16 +13,16 @@
 
 #include <array>
 #include <limits>
+#include <map>
+#include <string_view>
 
-#include "server/node/context/surroundings.h"
+#include "base/ids.h"
 #include "server/node/scheduling/cost_model.h"
 #include "server/node/scheduling/fair_queue.h"
+#include "server/node/scheduling/send_window.h"
 #include "server/node/scheduling/write_window.h"
 
 namespace kvorum::server {
-
-// The least cost of a request, for parsing it and for what is too short to be timed.
-inline constexpr Nanos kRequestNs = 400;
 
 struct WriteCost {
   RequestCost own;
@@ -36,26 +36,25 @@ struct WriteCost {
 // The node's thread.
 class Scheduler {
  public:
-  explicit Scheduler(Surroundings& around) : around_(around) {}
+  explicit Scheduler(const SchedulerFacts& facts) : facts_(facts) {}
 
   // ---- visits -----------------------------------------------------------------------------------
   void BeginTurn();
-  void BeginVisit(Session& session) {
+  void BeginVisit(Account& account) {
     EndVisit();
-    visited_ = ServesClient(session.source) && !session.killed() ? &session : nullptr;
+    visited_ = &account;
     allowances_ = {};
-    const bool is_crowded =
-        free_left_ <= 0 || (!queues_[0].empty() && session.account.heavy_until > now_);
+    const bool is_crowded = free_left_ <= 0 || (!queues_[0].empty() && account.heavy_until > now_);
     if (is_crowded && now_ < has_tiny_until_) allowances_[0].light = kCrowdedLightNs;
     light_at_start_ = allowances_[0].light;
   }
   // Begins the visit of the next session that waits for the resource. nullptr: none may go now.
-  Session* VisitNext(Resource resource);
+  Account* VisitNext(Resource resource);
   void EndVisit() {
     if (visited_ == nullptr) return;
     const Nanos used = light_at_start_ - allowances_[0].light;
     free_left_ -= std::max<Nanos>(used - kCrowdedLightNs, 0);
-    if (used != 0 && visited_->account.heavy_until <= now_) {
+    if (used != 0 && visited_->heavy_until <= now_) {
       light_seen_at_ = now_;
       if (used > 0 && used < kCrowdedLightNs) has_tiny_until_ = now_ + kLightLastsUs;
       turn_left_ += kVisitNs;
@@ -64,51 +63,49 @@ class Scheduler {
   }
 
   // ---- requests ---------------------------------------------------------------------------------
-  [[nodiscard]] RequestCost Expect(const Session& session, Resource resource,
-                                   const store::CommandRow& row, const Request& request) const {
-    return model_.Expect(session.account.costs, resource, row, request);
-  }
-  [[nodiscard]] bool IsLight(const Session& session, const RequestCost& cost) const {
-    return session.account.heavy_until <= now_ && cost.ns < kQuantumNs;
+  [[nodiscard]] const CostModel& model() const { return model_; }
+  [[nodiscard]] bool IsLight(const Account& account, const RequestCost& cost) const {
+    return account.heavy_until <= now_ && cost.ns < kQuantumNs;
   }
   // False: the session is in the resource's queue now.
-  [[nodiscard]] bool Admit(Session& session, Resource resource, Nanos cost) {
-    if (&session != visited_) return true;
-    if (session.account.WaitsFor(resource)) return false;
+  [[nodiscard]] bool Admit(Account& account, Resource resource, Nanos cost) {
+    if (&account != visited_) return true;
+    if (account.WaitsFor(resource)) return false;
     Allowance& allowance = allowances_[static_cast<size_t>(resource)];
-    if (cost > allowance.light) return AdmitHeavy(session, resource, cost);
+    if (cost > allowance.light) return AdmitHeavy(account, resource, cost);
     allowance.light -= cost;
     return true;
   }
   // A read or a local command has run.
-  void NoteRun(Session& session, const RequestCost& expected, Micros took, size_t reply_bytes) {
+  void NoteRun(Account& account, const RequestCost& expected, Micros took, size_t reply_bytes) {
     if (took > 0 || expected.ns > 0 || reply_bytes > kSmallBufferBytes)
-      NoteTimedRun(session, expected, took, reply_bytes);
+      NoteTimedRun(account, expected, took, reply_bytes);
   }
-  void NoteProposed(const Session& session, WriteCost& cost);
-  void NoteApplied(Session& session, const WriteCost& cost, Micros took);
+  void NoteProposed(const Account& account, WriteCost& cost);
+  void NoteApplied(Account& account, const WriteCost& cost, Micros took);
   void NoteLost(const WriteCost& cost);
   void NoteCommit(Micros latency, Micros unread) { window_.NoteCommit(latency, unread); }
 
+  // ---- links ------------------------------------------------------------------------------------
+  // The window for commands to a node of another shard. Without an id: to this shard's leader.
+  [[nodiscard]] SendWindow& WindowTo(NodeId host = {}) {
+    return links_.try_emplace(host, facts_).first->second;
+  }
+
   // ---- the queues -------------------------------------------------------------------------------
-  void NoteGivenUp(Session& session);
+  void NoteGivenUp(Account& account);
   void NoteDroppedPipeline() { QueueOf(Resource::kLog).NoteDroppedPipeline(); }
-  void Forget(Session& session);
+  void Forget(Account& account);
   [[nodiscard]] bool empty() const { return queues_[0].empty() && queues_[1].empty(); }
   // `takes_writes`: see Batches::TakesWaiting.
   [[nodiscard]] bool WantsTurn(bool takes_writes) const;
   [[nodiscard]] Micros NextWakeup() const;  // the greatest Micros: none
+  [[nodiscard]] size_t Waiting(Resource resource) const;
+  // Between two turns. Returns what is wrong, or "". `has_writes`: some are proposed and not
+  // applied. `has_sent`: some commands are at other nodes.
+  [[nodiscard]] std::string_view BrokenInvariant(bool has_writes, bool has_sent) const;
 
  private:
-  static constexpr Nanos kLightNs = 50'000;
-  static constexpr Micros kLightLastsUs = 250'000;
-  // Hundreds of short pipelines add up, so they share this much in each turn. Then only a few
-  // requests of each session skip the queue. This applies only while some client needs no more.
-  static constexpr Nanos kFreePerTurnNs = 500'000;
-  static constexpr Nanos kCrowdedLightNs = 3'000;
-  // Many light clients make a turn long, so the others get this much more for each of them.
-  static constexpr Nanos kVisitNs = 10'000;
-
   // For one resource, in the present visit.
   struct Allowance {
     Nanos light = kLightNs;
@@ -122,13 +119,14 @@ class Scheduler {
   [[nodiscard]] const FairQueue& QueueOf(Resource resource) const {
     return queues_[static_cast<size_t>(resource)];
   }
+  Account* VisitNextOfLinks();
   [[nodiscard]] bool IsFree(Resource resource) const;
-  void NoteWeight(Session& session, Nanos cost);
-  bool AdmitHeavy(Session& session, Resource resource, Nanos cost);
-  void NoteTimedRun(Session& session, const RequestCost& expected, Micros took, size_t reply_bytes);
+  void NoteWeight(Account& account, Nanos cost);
+  bool AdmitHeavy(Account& account, Resource resource, Nanos cost);
+  void NoteTimedRun(Account& account, const RequestCost& expected, Micros took, size_t reply_bytes);
 
-  Surroundings& around_;
-  Session* visited_ = nullptr;
+  const SchedulerFacts& facts_;
+  Account* visited_ = nullptr;
   std::array<Allowance, 2> allowances_;
   Micros now_ = 0;  // of this turn
   Micros light_seen_at_ = 0;
@@ -138,7 +136,9 @@ class Scheduler {
   Nanos free_left_ = 0;
   Nanos light_at_start_ = 0;  // of this visit
   WriteWindow window_;
-  std::array<FairQueue, 2> queues_{FairQueue(Resource::kTurn), FairQueue(Resource::kLog)};
+  std::array<FairQueue, 2> queues_{FairQueue(Resource::kTurn, facts_),
+                                   FairQueue(Resource::kLog, facts_)};
+  std::map<NodeId, SendWindow> links_;
   CostModel model_;
 };
 

@@ -9,7 +9,7 @@
 #include <array>
 
 #include "base/time.h"
-#include "server/node/scheduling/cost_model.h"
+#include "server/node/scheduling/limits.h"
 
 namespace kvorum::server {
 
@@ -28,6 +28,7 @@ class WriteWindow {
     const Nanos burst = Slack() + std::min(latency_ / 2, kBurstNs);
     return open_ == 0 ? 0 : (paced_ - Paced(newest_) - burst) / kNsPerUs;
   }
+  [[nodiscard]] bool empty() const { return open_ == 0 && bytes_ == 0; }
   [[nodiscard]] Nanos newest() const { return newest_; }
 
   void Add(Nanos cost, size_t bytes, Micros now) {
@@ -57,16 +58,10 @@ class WriteWindow {
   }
 
  private:
-  static constexpr Nanos kSlackNs = 1'000'000;
-  static constexpr Nanos kWideSlackNs = 18'000'000;
-  static constexpr Nanos kRefillNs = 12'000'000;
-  static constexpr Nanos kBurstNs = 4'000'000;
-  static constexpr uint64_t kCommitsPerEpoch = 1024;
-
   // The usual latency would not do here, because large values raise it themselves.
   [[nodiscard]] size_t NarrowBytes() const {
-    constexpr Nanos kNsPerByte = 10;
-    return static_cast<size_t>(std::max(Nanos{2} << 20, std::ranges::min(least_) / kNsPerByte));
+    return static_cast<size_t>(
+        std::max(kNarrowWindowBytes, std::ranges::min(least_) / kNsPerWindowByte));
   }
   [[nodiscard]] Nanos Slack() const { return is_wide_ ? kWideSlackNs + latency_ : kSlackNs; }
   [[nodiscard]] Nanos Excess() const { return open_ - newest_ - latency_ - Slack(); }

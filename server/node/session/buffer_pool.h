@@ -46,6 +46,7 @@ class BufferPool {
 
   [[nodiscard]] size_t HeldBy(const Session& session) const;
   [[nodiscard]] uint64_t granted() const { return granted_; }
+  [[nodiscard]] size_t waiters() const { return waiting_.size(); }
   [[nodiscard]] bool has_waiters() const { return !waiting_.empty(); }
   [[nodiscard]] bool WantsTurn() const { return has_changed_ && has_waiters(); }
 

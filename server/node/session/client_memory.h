@@ -106,6 +106,8 @@ class ClientMemory {
   [[nodiscard]] bool has_waiters() const {
     return requests_.has_waiters() || replies_.has_waiters();
   }
+  [[nodiscard]] size_t waiting_requests() const { return requests_.waiters(); }
+  [[nodiscard]] size_t waiting_replies() const { return replies_.waiters(); }
   [[nodiscard]] bool WantsTurn() const { return requests_.WantsTurn() || replies_.WantsTurn(); }
   // The sessions that have got the memory that they waited for.
   [[nodiscard]] std::vector<Session*> ServeWaiters();

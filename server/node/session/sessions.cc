@@ -30,6 +30,7 @@ Session& Sessions::Open(Source source, PortKind kind, ReplyLink* link) {
   const Micros now = around_.now().boot_us;
   auto session = std::make_unique<Session>();
   session->id = ClientId(config.node_id, opened_++);
+  session->account.session = session.get();
   session->source = source;
   session->kind = kind;
   session->link = link;
@@ -89,6 +90,38 @@ void Sessions::GrantMemory() {
     MarkDirty(*session);
     MarkOutput(*session);  // its socket may be read again
   }
+}
+
+// A short command always passes if it is its client's only one. So does one of the node itself: the
+// open commands may be waiting for the end of its MIGRATE.
+bool Sessions::MaySend(SendWindow& window, Session& session, const Request& request) {
+  const bool passes =
+      !session.Owed() && (request.bytes() <= kLoneRequestBytes || session.login.name.empty());
+  if (passes) SendWindow::Withdraw(session.account);
+  return passes || window.Admit(session.account, request.bytes());
+}
+
+void Sessions::CountWaiting() {
+  const std::array<size_t, kAdmissionResources.size()> waiting{
+      scheduler_.Waiting(Resource::kTurn), scheduler_.Waiting(Resource::kLog),
+      scheduler_.Waiting(Resource::kLink), memory_.waiting_requests(), memory_.waiting_replies()};
+  const Micros passed = Time() - std::exchange(counted_at_, Time());
+  for (size_t i = 0; i < waiting.size(); ++i) {
+    NodeCounters::Admission& count = count_.admission[i];
+    if (const int64_t before = count.waiting.Get(); before != 0)
+      count.waited_us.Add(static_cast<uint64_t>(before * passed));
+    count.waiting.Set(static_cast<int64_t>(waiting[i]));
+  }
+}
+
+std::optional<size_t> Sessions::UncommittedBytes() const {
+  const raft::Core& core = around_.member().core();
+  return core.IsLeader() ? std::optional(core.uncommitted_bytes()) : std::nullopt;
+}
+
+Workload Sessions::WorkloadOf(const Account& account) const {
+  const Session& session = *account.session;
+  return {session.queue.in_flight(), session.Unparsed().size(), session.backlog.bytes()};
 }
 
 // ---- stalls -------------------------------------------------------------------------------------
@@ -255,7 +288,7 @@ void Sessions::Close(Session& session, Closing when) {
   if (session.killed()) {
     memory_.ReplyEnded(session, UINT64_MAX);
     memory_.Count(session);
-    scheduler_.Forget(session);
+    scheduler_.Forget(session.account);
   }
   if (when == Closing::kDone) return closed_.push_back(&session);
   if (when == Closing::kNow) killed_.push_back(&session);

@@ -19,20 +19,21 @@
 #include "server/node/scheduling/scheduler.h"
 #include "server/node/session/client_memory.h"
 #include "server/node/session/park_timers.h"
+#include "server/node/session/request_cost.h"
 #include "server/node/session/session.h"
 #include "server/node/session/statistics.h"
 
 namespace kvorum::server {
 
 // The node's thread.
-class Sessions {
+class Sessions : SchedulerFacts {
  public:
   // By id: the order in which clients are woken or sent away must be the same in every run.
   using All = std::map<uint64_t, std::unique_ptr<Session>>;
 
   // `withdraw` ends the commands of a session that wait for a key, here or in another shard.
   Sessions(Surroundings& around, NodeCounters& count, std::function<void(Session&)> withdraw)
-      : around_(around), count_(count), withdraw_(std::move(withdraw)), scheduler_(around) {}
+      : around_(around), count_(count), withdraw_(std::move(withdraw)), scheduler_(*this) {}
 
   // `link` is for a client of another node.
   Session& Open(Source source, PortKind kind, ReplyLink* link = nullptr);
@@ -56,6 +57,21 @@ class Sessions {
 
   // ---- admission (docs/decisions/0047-admission.md) ---------------------------------------------
   [[nodiscard]] Scheduler& scheduler() { return scheduler_; }
+  [[nodiscard]] const Scheduler& scheduler() const { return scheduler_; }
+  // The node's own sessions wait for no time.
+  void BeginVisit(Session& session) {
+    if (ServesClient(session.source) && !session.killed()) {
+      scheduler_.BeginVisit(session.account);
+    } else {
+      scheduler_.EndVisit();
+    }
+  }
+  [[nodiscard]] RequestCost Expect(const Session& session, Resource resource,
+                                   const store::CommandRow& row, const Request& request) const {
+    return ExpectedCost(scheduler_.model(), session.account.costs, resource, row, request);
+  }
+  // Whether the request may be sent to another node. If not, stall the session with Stall::kPeer.
+  [[nodiscard]] static bool MaySend(SendWindow& window, Session& session, const Request& request);
   // Call it once a turn. Lets the sessions go on for which there is memory now.
   void GrantMemory();
 
@@ -115,9 +131,18 @@ class Sessions {
       }
     }
   }
-  void FreeClosed();
+  void EndTurn() {
+    FreeClosed();
+    CountWaiting();
+  }
 
  private:
+  [[nodiscard]] Micros Time() const final { return around_.now().boot_us; }
+  [[nodiscard]] std::optional<size_t> UncommittedBytes() const final;
+  [[nodiscard]] Workload WorkloadOf(const Account& account) const final;
+  void FreeClosed();
+  void CountWaiting();  // for the metrics
+
   [[nodiscard]] Micros ParkedUntil(const Session& session) const;
   void Evict();
   void Evict(Session& session);
@@ -145,6 +170,7 @@ class Sessions {
   std::vector<Session*> visited_;
   std::vector<Session*> flushed_;
   Scheduler scheduler_;
+  Micros counted_at_ = 0;  // by CountWaiting
 };
 
 }  // namespace kvorum::server

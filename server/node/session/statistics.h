@@ -48,7 +48,16 @@ struct StoreCounters {
   Counter capture_lost;
 };
 
+// What a client can wait for (docs/decisions/0047-admission.md), as the metrics name it.
+inline constexpr std::array<std::string_view, 5> kAdmissionResources{
+    "cpu", "log", "forwarding", "request_memory", "reply_memory"};
+
 struct NodeCounters {
+  struct Admission {
+    Gauge waiting;
+    Counter waited_us;
+  };
+
   Gauge connections;
   Counter connections_total;
   Counter connections_rejected;
@@ -70,6 +79,7 @@ struct NodeCounters {
   Counter whole_keyspace;         // requests of standalone clients that cover only one shard
   std::array<Counter, 5> denied;  // by store::Denial::Reason
   Counter denied_total;
+  std::array<Admission, kAdmissionResources.size()> admission;
   Counter commands;
   Counter reads;   // those of them that read keys
   Counter writes;  // and those that write
