@@ -302,7 +302,7 @@ void Node::InputEnded(Session* session) {
 
 void Node::HungUp(Session* session) {
   const bool is_news = !session->hung_up;
-  if (parts_->abandoned.HungUp(*session)) {
+  if (parts_->abandoned.HungUp(*session, parts_->relay.pending())) {
     parts_->carrier.Abandon(*session);
     parts_->relay.Abandon(*session);
   } else if (is_news && session->account.may_have_timed_out) {

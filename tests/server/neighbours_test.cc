@@ -377,7 +377,7 @@ TEST_F(Admitting, WritesThatWaitGoToTheNextLeader) {
 
 // Replies keep coming, but the oldest request is a second old when its client closes.
 TEST_F(Admitting, PipelinesThatHaveTimedOutAreDropped) {
-  for (const Via via : {Via::kLeader, Via::kFollower}) {
+  for (const Via via : {Via::kLeader, Via::kFollower, Via::kOtherShard}) {
     const int64_t before = SlowWritesDone();
     TestNode& node = NodeFor(via);
     std::vector<TestClient*> clients(20);

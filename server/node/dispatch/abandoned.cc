@@ -34,7 +34,7 @@ void AbandonedRequests::DelayAll() {
   for (const auto& [id, session] : sessions_.all()) session->delayed |= session->HasWork();
 }
 
-bool AbandonedRequests::HungUp(Session& session) const {
+bool AbandonedRequests::HungUp(Session& session, size_t relayed) const {
   const Micros now = around_.now().boot_us;
   // After a pause, nobody knows when the client has closed.
   const bool was_paused = now < catching_up_until_;
@@ -49,7 +49,7 @@ bool AbandonedRequests::HungUp(Session& session) const {
   }
   if (!CanGiveUp(session.source)) return false;
   const bool is_unanswered = session.WaitedUs(now) >= kPausedUs;
-  session.account.may_have_timed_out = is_unanswered || HasWaitedForOthers(session);
+  session.account.may_have_timed_out = is_unanswered || HasWaitedForOthers(session, relayed);
   return is_unanswered && session.queue.had_write() && session.queue.in_flight() == 1 &&
          !session.HasWork();
 }
@@ -63,13 +63,17 @@ bool AbandonedRequests::Broken(Session& session) {
 }
 
 // A pipeline can get replies all the time, and still fall further and further behind.
-bool AbandonedRequests::HasWaitedForOthers(Session& session) const {
+bool AbandonedRequests::HasWaitedForOthers(Session& session, size_t relayed) const {
   const BusyPeriod& busy = session.account.busy;
   const Micros now = around_.now().boot_us;
   if (busy.since == 0 || now - busy.since < kPausedUs) return false;
   const auto all = static_cast<Micros>(around_.member().stats().apply_us.SumUs() - busy.applied_us);
   const Micros own = (session.account.used - busy.used) / kNsPerUs;
-  if (all < (now - busy.since) / 3 || own > all / 4) return false;
+  const bool has_waited_here = all >= (now - busy.since) / 3 && own <= all / 4;
+  // This node does not see the work of another shard, but only whose commands wait there.
+  const bool waits_elsewhere = !session.across.visits.empty() && session.queue.in_flight() > 0 &&
+                               session.queue.in_flight() <= relayed / 4;
+  if (!has_waited_here && !waits_elsewhere) return false;
   // The input is taken to have arrived at an even rate.
   const double waiting_share =
       static_cast<double>(session.Unparsed().size() + session.backlog.bytes()) /

@@ -35,7 +35,8 @@ class AbandonedRequests {
     }
   }
   // True: the client has timed out, so the writes that wait at other nodes should be dropped too.
-  [[nodiscard]] bool HungUp(Session& session) const;
+  // `relayed`: the commands of all clients that are at other shards.
+  [[nodiscard]] bool HungUp(Session& session, size_t relayed) const;
   // The same, when the connection is reset after HungUp.
   [[nodiscard]] static bool Broken(Session& session);
   [[nodiscard]] bool AwaitsDrain() const { return catching_up_until_ != 0; }
@@ -48,7 +49,7 @@ class AbandonedRequests {
   }
 
  private:
-  [[nodiscard]] bool HasWaitedForOthers(Session& session) const;
+  [[nodiscard]] bool HasWaitedForOthers(Session& session, size_t relayed) const;
   [[nodiscard]] bool IncludesOfClosed(Session& session, const store::CommandRow& row) const;
 
   Surroundings& around_;
