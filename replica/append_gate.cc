@@ -62,9 +62,11 @@ bool AppendGate::TakesSnapshot(uint64_t bytes) {
 // No snapshot of its own is going to help.
 bool AppendGate::IsStuck() const {
   const SnapshotTaker& taker = cut_.taker();
-  return disk_.full() && (IsClosed() || disk_.lacks_room_for_snapshot()) && !taker.running() &&
-         (taker.last_failed() || !disk_.is_short() ||
-          member_.machine.applied() <= member_.core.snapshot().index);
+  const bool awaits_own =
+      !taker.last_failed() &&
+      (taker.running() ||
+       (disk_.is_short() && member_.machine.applied() > member_.core.snapshot().index));
+  return disk_.full() && (IsClosed() || disk_.lacks_room_for_snapshot()) && !awaits_own;
 }
 
 void AppendGate::Answer(NodeId from, const raft::SpaceQuery& query) {
@@ -75,7 +77,7 @@ void AppendGate::Answer(NodeId from, const raft::SpaceQuery& query) {
   needed_until_ = query.is_needed ? now + core.election_timeout_us() : 0;
   stuck_since_ = IsStuck() ? stuck_since_.value_or(now) : std::optional<Micros>();
   const bool wants_snapshot = stuck_since_ && now - *stuck_since_ >= kStuckAfterUs;
-  // The log needs a record to begin anew behind a snapshot.
+  // The log needs room for the record that restarts it behind a snapshot.
   const bool can_install = disk_.Holds(0) || FitsIntoLogFiles(member_, 0);
   const uint64_t receivable = can_install ? disk_.ReceivableBytes(!query.is_needed) : 0;
   member_.seams.transport.Send(

@@ -59,8 +59,10 @@ void LogCut::MaybeTakeSnapshot(Index damaged) {
     return;
   }
   if (!CanBegin()) return;
-  const bool rests =
-      taker_.last_failed() && member_.now.boot_us - snapshot_tried_at_ < kSnapshotRetryUs;
+  // The same data would fail again on the same full disk.
+  const bool is_futile = disk_room_.full() && applied_at_ < snapshot_tried_at_;
+  const bool rests = taker_.last_failed() && member_.now.boot_us - snapshot_tried_at_ <
+                                                 (is_futile ? kFullDiskRetryUs : kSnapshotRetryUs);
   const bool worth_it = HasTurn() || WorkIsLarge() || DiskNeedsACut();
   const bool repairs =
       damaged > member_.core.snapshot().index && damaged <= member_.machine.applied();

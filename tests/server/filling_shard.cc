@@ -47,6 +47,12 @@ void FillingShard::Step() {
     if ((steps_ + 7 * id.value()) % kStepsPerMeasurement == 0) at(id).node().room().LookAtMachine();
   }
   group_.Pass(kFillingStepUs);
+  for (const NodeId id : Running()) {
+    if (!disks_[id].is_slow || steps_ % 5 != 0) continue;
+    at(id).HoldJobs(false);
+    at(id).Turn();
+    at(id).HoldJobs(true);
+  }
   group_.Settle();
   Observe();
 }

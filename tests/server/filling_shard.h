@@ -36,6 +36,8 @@ class FillingShard {
   // Other files grow until only so much is free. They stay until RemoveOtherFiles.
   void LeaveFree(NodeId id, uint64_t bytes);
   void RemoveOtherFiles();
+  // From now on, each round of the node's background jobs takes 50 ms.
+  void SlowDownDisk(NodeId id) { disks_[id].is_slow = true; }
   // Returns the id, or none if the leader has refused.
   NodeId AddMember(uint64_t disk, bool stays_learner);
   bool RemoveMember(NodeId id);
@@ -66,6 +68,7 @@ class FillingShard {
     Config config;                                          // the same
     uint64_t transfers = 0;                                 // for lack of space
     Micros exhausted_at = 0;
+    bool is_slow = false;
   };
 
   static void Configure(Config& config);

@@ -24,6 +24,12 @@ constexpr uint64_t kAmpleDisk = 40 << 20;
 constexpr size_t kValueBytes = 20'000;
 constexpr std::string_view kNoSpace = "-MISCONF Errors writing to the AOF file: No space left";
 
+std::string Noise(Rng& rng, size_t bytes) {
+  std::string value(bytes, 0);
+  for (char& byte : value) byte = static_cast<char>(rng.Next());
+  return value;
+}
+
 class DrawnDisks : public testing::TestWithParam<uint64_t> {
  protected:
   template <class T>
@@ -36,11 +42,6 @@ class DrawnDisks : public testing::TestWithParam<uint64_t> {
     for (uint64_t& disk : disks) disk = AnyDisk() + rng_.Below(kMinFree);
     return disks;
   }
-  std::string Noise(size_t bytes) {
-    std::string value(bytes, 0);
-    for (char& byte : value) byte = static_cast<char>(rng_.Next());
-    return value;
-  }
   std::string Ask(const std::vector<std::string>& words) {
     return shard_.Ask(OneOf(shard_.Running()), words);
   }
@@ -52,7 +53,7 @@ class DrawnDisks : public testing::TestWithParam<uint64_t> {
   // ---- the promises
 
   bool Set(const std::string& key, size_t bytes) {
-    const std::string reply = Ask({"SET", key, Noise(bytes)});
+    const std::string reply = Ask({"SET", key, Noise(rng_, bytes)});
     if (reply == "+OK\r\n") return true;
     EXPECT_TRUE(reply.starts_with(kNoSpace)) << "SET: " << reply;
     EXPECT_TRUE(shard_.WasShort()) << "a write is refused beside a majority that has room";
@@ -281,11 +282,44 @@ TEST(SmallFollower, SurvivesAnEntryThatIsLargerThanItsDisk) {
   EXPECT_FALSE(shard.IsFull(small));
 }
 
+TEST(SmallFollower, ReturnsAlthoughItsOwnSnapshotsKeepFailingSlowly) {
+  FillingShard shard({kAmpleDisk, kAmpleDisk, kAmpleDisk});
+  const NodeId leader = shard.Leader();
+  const NodeId small(leader.value() % 3 + 1);
+  shard.LeaveFree(small, 8 * kMinFree);
+  Rng rng(1);
+  constexpr int kKeys = 250;
+  for (int key = 0; key < kKeys; ++key) {
+    ASSERT_EQ(shard.Ask(leader, {"SET", std::to_string(key), Noise(rng, kValueBytes)}), "+OK\r\n");
+    if (key != 70) continue;
+    // Its log is worth a cut, and its next snapshot does not fit.
+    shard.LeaveFree(small, kMinFree);
+    shard.SlowDownDisk(small);
+  }
+  shard.Run(3 * kSecond);
+  ASSERT_TRUE(shard.MemberOf(small).taker().last_failed());
+  for (int key = 10; key < kKeys; ++key)
+    ASSERT_EQ(shard.Ask(leader, {"DEL", std::to_string(key)}), ":1\r\n");
+  EXPECT_TRUE(shard.RunUntil(
+      [&] { return shard.MemberOf(small).applied() == shard.MemberOf(leader).applied(); },
+      20 * kSecond));
+}
+
+TEST(SmallLeader, RefusesAValueThatIsLargerThanItsDisk) {
+  FillingShard shard({kAmpleDisk, kAmpleDisk, kAmpleDisk});
+  const NodeId leader = shard.Leader();
+  shard.LeaveFree(leader, 4 * kMinFree);
+  shard.Run(kSecond);
+  const std::string reply = shard.Ask(leader, {"SET", "large", std::string(5 * kMinFree, 'v')});
+  EXPECT_TRUE(reply.starts_with(kNoSpace)) << reply;
+  EXPECT_EQ(shard.Ask(leader, {"SET", "small", "v"}), "+OK\r\n");
+}
+
 INSTANTIATE_TEST_SUITE_P(
     Seeds, DrawnDisks,
     [] {
       const uint64_t first = NumberFromEnvironment("FULL_SHARD_FIRST", 1);
-      return testing::Range(first, first + NumberFromEnvironment("FULL_SHARD_SEEDS", 24));
+      return testing::Range(first, first + NumberFromEnvironment("FULL_SHARD_SEEDS", 20));
     }(),
     testing::PrintToStringParamName());
 

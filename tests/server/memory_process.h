@@ -29,6 +29,8 @@ class MemoryProcess : replica::LogDisk,
     if (auto base = std::exchange(held_base_, std::nullopt)) Compact(std::move(*base));
   }
 
+  // Delays the background jobs, as a slow disk does.
+  void HoldJobs(bool holds) { holds_jobs_ = holds; }
   // Does what the WAL's thread does when it is idle.
   void TendSpares() { Check(booted_.wal->TendSpares().status()); }
   [[nodiscard]] bool HasSpareSegment() const {
@@ -63,12 +65,15 @@ class MemoryProcess : replica::LogDisk,
     for (const auto& input : std::exchange(inputs_, {})) input();
   }
   void RunJobs() {
+    if (holds_jobs_) return;
     for (auto& [work, done] : std::exchange(jobs_, {})) {
       work();
       Input(std::move(done));
     }
   }
-  [[nodiscard]] bool HasWork() const { return !inputs_.empty() || !jobs_.empty(); }
+  [[nodiscard]] bool HasWork() const {
+    return !inputs_.empty() || (!jobs_.empty() && !holds_jobs_);
+  }
   // Gets the result of each WAL operation. False: the process has ended.
   virtual bool Check(const Status& status) = 0;
 
@@ -105,6 +110,7 @@ class MemoryProcess : replica::LogDisk,
   std::deque<std::function<void()>> inputs_;
   std::deque<std::pair<std::function<void()>, std::function<void()>>> jobs_;
   bool holds_compaction_ = false;
+  bool holds_jobs_ = false;
   std::optional<raft::SnapshotMeta> held_base_;
 };
 

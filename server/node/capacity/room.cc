@@ -20,6 +20,16 @@ namespace {
 // A write waits so long for room that nothing is making, and the room is kept so long after it.
 constexpr Micros kShortageUs = 1'000'000;
 
+// A smaller write fits into the reserve, and waits if necessary.
+bool ExceedsDisk(const Surroundings& around, store::Argv argv) {
+  uint64_t bytes = 0;
+  for (const std::string_view word : argv) bytes += word.size();
+  const uint64_t floor = around.config().min_free_disk_bytes / 4;
+  const replica::DiskRoom& disk = around.member().disk_room();
+  return bytes > floor && bytes + floor > disk.free().value_or(store::kNoLimit) &&
+         !disk.awaits_cut();
+}
+
 }  // namespace
 
 const char* Room::Refusal(const store::CommandRow& row, store::Argv argv, uint8_t database) const {
@@ -30,7 +40,7 @@ const char* Room::Refusal(const store::CommandRow& row, store::Argv argv, uint8_
     return store::kErrMaxmemory.data();
   }
   const replica::Space space = DiskSpace();
-  if (space == replica::Space::kNone ||
+  if (space == replica::Space::kNone || ExceedsDisk(around_, argv) ||
       (space == replica::Space::kForDeletions && store::MayAddData(row, argv))) {
     return "MISCONF Errors writing to the AOF file: No space left on device";
   }
@@ -433,8 +443,7 @@ void Room::SetDiskFull(bool full) {
   if (std::exchange(disk_full_, full) == full) return;
   around_.host().Log(full ? Host::Level::kWarning : Host::Level::kNotice,
                      full ? "less than min-free-disk is free: writes are refused while this node "
-                            "leads, or is needed "
-                            "for a majority"
+                            "leads, or a majority needs it"
                           : "free disk space is above min-free-disk again");
   around_.Happened({full ? "disk-full" : "disk-has-room", around_.member().core().term(), {}});
 }
