@@ -112,7 +112,7 @@ class Archive(unittest.TestCase):
         cluster.kill(1)
         cluster.start(1)
         self.await_metric(cluster, "kvorum_archive_gaps 1")
-        self.assertRegex(cluster.log_tail(1), r"archive: entries \d+ to \d+ are missing")
+        self.assertRegex(cluster.wait_for_log(1, " are missing"), r"archive: entries \d+ to \d+ are missing")
         self.connect(cluster)("SET", "latest", 1)
         self.find("latest")
         export = "export", self.archive, self.folder / "dump.rdb"

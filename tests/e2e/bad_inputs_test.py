@@ -132,12 +132,12 @@ class Strangers(OneNode):
 
     def test_line_13_a_pipeline_faster_than_it_is_executed(self):
         self.flood(Client.encode(["SET", "k", "v" * 16000]) * 64, 32 << 20, 0)
-        self.assertIn("Closing client that reached max query buffer length", self.log())
+        self.cluster.wait_for_log(1, "Closing client that reached max query buffer length")
 
     def test_line_14_replies_are_not_read(self):
         # Slowly, because even a server without much processor time must execute the commands.
         self.flood(Client.encode(["GET", "k"]), 32 << 10, 0.005)
-        self.assertIn("Closing client that does not read its replies", self.log())
+        self.cluster.wait_for_log(1, "Closing client that does not read its replies")
 
     def test_line_18_a_slow_handshake(self):
         started = time.monotonic()
@@ -260,6 +260,7 @@ class Limits(OneNode):
             connection = self.open()
             connection.put(request)
             self.assertEqual(connection.rest(), b"")
+        self.cluster.wait_for_log(1, "Possible SECURITY ATTACK")
         self.assertEqual(self.log().count("Possible SECURITY ATTACK"), 1)
 
     def test_line_50_one_client_too_many(self):
@@ -294,8 +295,7 @@ class Descriptors(unittest.TestCase):
         with FewDescriptors(SERVER, nodes=1, options=("--wal-segment-size", "1mb")) as cluster:
             cluster.wait_for_leader()
             node = cluster.nodes[1]
-            with open(node.log, errors="replace") as log:
-                self.assertIn("maxclients is 344 and not 10000", log.read())
+            cluster.wait_for_log(1, "maxclients is 344 and not 10000")
             with cluster.client(1) as client:
                 for _ in range(400):
                     self.addCleanup(socket.create_connection(("127.0.0.1", node.port), 10).close)

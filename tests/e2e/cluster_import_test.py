@@ -153,7 +153,8 @@ class ClusterImport(unittest.TestCase):
         self.assertIn("stay behind in db0: 2", output)
         self.assertEqual(self.client("MGET", "{b}stale", "{b}expires"), [b"current", b"current"])
         self.assertEqual(self.client("DBSIZE"), 3)
-        self.assertRegex(self.cluster.log_tail(2, 1000), f"{other.port} has orphan keys .* skipped: 3")
+        self.assertRegex(self.cluster.wait_for_log(2, f"{other.port} has orphan keys"),
+                         f"{other.port} has orphan keys .* skipped: 3")
 
     def test_a_key_of_a_half_moved_slot_fails_the_import(self):
         owner, other = self.enterContext(redis_cluster(2))

@@ -31,10 +31,6 @@ def await_reply(cluster, number, expected, *command):
     wait_until(replies, f"{command} at node {number} gives {expected}")
 
 
-def await_log(cluster, number, text):
-    wait_until(lambda: text in cluster.log_tail(number, 200), text)
-
-
 class Case(unittest.TestCase):
     def grown(self):
         """Node 1 names only itself, and nodes 2 and 3 have joined it."""
@@ -69,7 +65,7 @@ class Copies(Case):
             join = ["--join", f"127.0.0.1:{copy.nodes[1].peer_port}"] if number > 1 else []
             copy.places[number] = only_itself(node) + join
         copy.start(1)
-        await_log(copy, 1, "this node is a copy")
+        copy.wait_for_log(1, "this node is a copy")
         # The copy of node 1 now looks like a moved node, but remembers its original.
         original.kill(1)
         copy.kill(1)
@@ -107,15 +103,15 @@ class Copies(Case):
         copy = self.copy_of(original, size=1)
         original.kill_all()
         copy.start(1)
-        await_log(copy, 1, "moved or copied")
+        copy.wait_for_log(1, "moved or copied")
         copy.terminate(1)
         Path(copy.nodes[1].log).unlink()
         for number in (2, 3):
             original.start(number)
         await_reply(original, 2, b"original", "GET", "a")
         copy.start(1)
-        await_log(copy, 1, "moved or copied")
-        await_log(copy, 1, "ready for clients")
+        copy.wait_for_log(1, "moved or copied")
+        copy.wait_for_log(1, "ready for clients")
         self.assert_unknown(copy, 1, original)
 
     def test_a_copied_shard_waits_for_the_copy_of_the_other(self):
@@ -125,7 +121,7 @@ class Copies(Case):
         copy = self.copy_of(original, first=2, size=1)
         lines, copy.places[1] = copy.places[1], only_itself(copy.nodes[1])
         copy.start(1)
-        await_log(copy, 1, "recording the members' new addresses")
+        copy.wait_for_log(1, "recording the members' new addresses")
         wait_until(lambda: copy.ask(1, "SAVE"), "a snapshot")
         copy.kill(1)
         copy.start(1)
@@ -206,7 +202,7 @@ class TwoClusters(Case):
         old = self.enterContext(Groups(SERVER))
         new = self.reuse_machine(old, (11, 12, 13))
         wait_until(lambda: "two_clusters" in old.info(2)["problems"], "node 2 sees the stranger")
-        await_log(old, 2, "cannot reach node 1")  # seconds later
+        old.wait_for_log(2, "cannot reach node 1")  # seconds later
         await_reply(old, 2, b"old", "GET", "a")
         await_reply(new, 11, b"new", "GET", "a")
 

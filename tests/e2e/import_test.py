@@ -97,7 +97,7 @@ class Files(Journey):
     def test_definitions_of_search_indexes_are_skipped(self):
         cluster = self.importing("a.aof", resp("FT._CREATEIFNX i SCHEMA f TEXT", "SET a b", "FT.DROPINDEX i"))
         self.assertEqual(self.loaded(cluster)("GET", "a"), b"b")
-        self.assertIn("search indexes are not imported", cluster.log_tail(1))
+        cluster.wait_for_log(1, "search indexes are not imported")
 
     def test_what_cannot_be_read_is_named_and_nothing_is_served(self):
         key = b"\x00\x01a\x01b"

@@ -480,6 +480,12 @@ class Cluster:
         except FileNotFoundError:
             return "(none)"
 
+    def wait_for_log(self, number, text):
+        """Returns the end of the log once it contains the text. The node writes its log in a separate
+        thread, so a line can appear after the reply or the metric that follows the same event."""
+        return wait_until(lambda: text in (tail := self.log_tail(number, 1000)) and tail,
+                          f"'{text}' in the log of node {number}")
+
     # ---- clients --------------------------------------------------------------------------------
 
     def client(self, number, proxy=False, timeout=10.0):

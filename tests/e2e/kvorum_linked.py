@@ -75,9 +75,6 @@ class Linked(Cluster):
     def term(self):
         return max(fields_of(self.send(number, "RAFT", "INFO"))["term"] for number in self.running())
 
-    def wait_for_log(self, number, text):
-        wait_until(lambda: text in self.log_tail(number, 200), f"'{text}' in the log of node {number}")
-
     @contextmanager
     def load(self):
         """A client of each node writes and reads. Any error fails the test."""

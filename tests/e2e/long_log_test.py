@@ -73,7 +73,7 @@ class LongLog(unittest.TestCase):
             file.write(bytes(10_000))
         start(cluster, away)
         self.assertEqual(self.connect(cluster, away)("GET", "megabytes"), b"40")
-        self.assertIn(f"cannot read the Raft log: wal/{segment.name} at offset", cluster.log_tail(leader, 100))
+        cluster.wait_for_log(leader, f"cannot read the Raft log: wal/{segment.name} at offset")
         self.assertGreater(metric(cluster, leader, "raft_log_read_errors_total"), 0)
         wait_until(lambda: not segment.exists(), "the segment's removal")
 

@@ -144,7 +144,7 @@ class Membership(unittest.TestCase):
                 return False
             return dict(zip(info[::2], info[1::2]))[b"membership"] == b"removed"
         wait_until(says_so, "RAFT INFO of the removed node says so")
-        self.assertIn("was removed from the cluster", cluster.log_tail(gone, 200))
+        cluster.wait_for_log(gone, "was removed from the cluster")
         self.assertEqual(cluster.terminate(gone), 0)
 
     def test_members_come_back_from_their_own_disks(self):

@@ -74,8 +74,8 @@ class Modes(unittest.TestCase):
         with Linked(SERVER, nodes=1, start=False) as cluster:
             cluster.trust(cluster.ca, cluster.ca.issue("old", years=(2020, 2021)))
             cluster.start(1)
-            cluster.wait_for_log(1, "TLS trusts")
-            self.assertEqual(cluster.log_tail(1, 200).count("unusable: the certificate has expired"), 1)
+            warning = "unusable: the certificate has expired"
+            self.assertEqual(cluster.wait_for_log(1, warning).count(warning), 1)
 
     def test_verify_ends_the_links_of_an_untrusted_node(self):
         with Linked(SERVER, start=False) as cluster:

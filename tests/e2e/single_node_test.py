@@ -40,8 +40,7 @@ class SingleNode(unittest.TestCase):
         client = self.connect("--cluster-enabled", "no", nodes=2)
         self.assertIn(b"cluster", client("HELLO"))
         self.assertEqual(client("CONFIG", "GET", "cluster-enabled")[1], b"yes")
-        with open(self.node.log, encoding="utf-8") as log:
-            self.assertRegex(log.read(), "cluster-enabled no .*proxy-port")
+        self.assertRegex(self.cluster.wait_for_log(1, "cluster-enabled no"), "cluster-enabled no .*proxy-port")
 
 
 if __name__ == "__main__":
