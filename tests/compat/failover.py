@@ -25,6 +25,7 @@ from writer_programs import LIBRARIES
 SYSTEMS = {"kvorum": Kvorum, "valkey-cluster": ValkeyCluster, "valkey-sentinel": ValkeySentinel}
 ATTEMPTS = 3
 PARTITION_LIMIT_S = PARK_TIMEOUT_S + 2
+COSTLY_RECONNECT = {"node-redis"}  # its Sentinel client
 # A partitioned leader closes its connections. These clients do not look for another leader then.
 NO_REFRESH_AFTER_CLOSE = {
     # Their reconnect succeeds, and CLUSTERDOWN does not make them reload the slot map.
@@ -78,6 +79,14 @@ def measure(kind, program, event, commands, scratch):
     sys.exit("The machine is too busy for this test.")
 
 
+def trials(event, commands):
+    """Splits the libraries into those that share a trial. A partition ends for all clients at the same
+    moment, so the pause of a library that reconnects slowly would measure its share of the CPU."""
+    alone = [library for library in commands if event == "partition" and library in COSTLY_RECONNECT]
+    together = {library: command for library, command in commands.items() if library not in alone}
+    return filter(None, [together, *({library: commands[library]} for library in alone)])
+
+
 def run_matrix(arguments, scratch):
     """(outcomes by system and event, skips)"""
     systems = [system for name, system in SYSTEMS.items() if name in arguments.systems]
@@ -99,7 +108,9 @@ def run_matrix(arguments, scratch):
                 skips.append(f"{kind.title}, partition: {no_firewall}")
                 continue
             program = arguments.server if kind is Kvorum else valkey
-            results[kind.title, event] = measure(kind, program, event, commands, scratch)
+            results[kind.title, event] = {}
+            for some in trials(event, commands):
+                results[kind.title, event] |= measure(kind, program, event, some, scratch)
     return results, skips
 
 
