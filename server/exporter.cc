@@ -190,6 +190,9 @@ void Exporter::AddDisk() {
 void Exporter::AddClients() {
   const NodeCounters& stats = node_.stats().count();
   catalog_.Add("kvorum_connected_clients", "Open client connections.", stats.connections);
+  catalog_.Add("kvorum_socket_limited_clients",
+               "Clients whose socket buffers the node keeps small for lack of memory.",
+               stats.limited_sockets);
   catalog_.Add("kvorum_connections_received_total", "Client connections accepted.",
                stats.connections_total);
   catalog_.Add("kvorum_connections_rejected_total", "Client connections refused.",

@@ -29,20 +29,24 @@ ssize_t SendPieces(int socket, const std::array<std::string_view, 3>& pieces) {
   return ::sendmsg(socket, &message, MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
-// Subscribers and replicas are not: they expect more output without a request.
+// Subscribers and replicas expect output without a request.
+bool GetsPushes(const Session& session) {
+  return session.SubscriptionCount() != 0 || session.replica.follows_by != nullptr;
+}
+
 bool IsBetweenRequests(const Session& session) {
   return !session.Owed() && !session.HasWork() && !session.Waits() && !session.parser.InRequest() &&
          session.transaction == nullptr && session.watched.empty() &&
-         session.across.watched.empty() && session.SubscriptionCount() == 0 &&
-         session.replica.follows_by == nullptr;
+         session.across.watched.empty() && !GetsPushes(session);
 }
 
 }  // namespace
 
-Connection::Connection(Arrival arrival, EventLoop& loop, Node& node, Session* session,
-                       Events events)
+Connection::Connection(Arrival arrival, EventLoop& loop, SocketBudget& budget, Node& node,
+                       Session* session, Events events)
     : socket_(arrival.socket),
       tls_(std::move(arrival.tls)),
+      buffers_(std::in_place, budget, socket_),
       loop_(loop),
       node_(node),
       session_(session),
@@ -89,6 +93,7 @@ void Connection::Receive(ReadBuffer& buffer, bool ended, bool urgent) {
   received_ = tls_ != nullptr ? tls_->Receive(most, session_->input)
                               : buffer.Append(socket_, most, session_->input);
   const ssize_t read = tls_ != nullptr ? tls_->last_read() : received_;
+  if (read > 0 && buffers_) buffers_->Received(static_cast<size_t>(read));
   // The set reports the end of the stream only once, so it must be read, too.
   // A read stops in front of an urgent byte.
   const bool stopped = urgent && read > 0;
@@ -144,10 +149,15 @@ void Connection::Broken() {
   node_.sessions().MarkOutput(*session_);
 }
 
+void Connection::WillSend(size_t bytes) {
+  if (buffers_) buffers_->WillSend(bytes, GetsPushes(*session_));
+}
+
 void Connection::Transmit() {
   sent_ = 0;
   const std::string& output = session_->output;
   if (session_->killed() || broken_ || writing_ || written_ == output.size()) return;
+  WillSend(output.size() - written_);
   sent_ = SendSome(socket_, tls_.get(), std::string_view(output).substr(written_));
 }
 
@@ -175,6 +185,7 @@ size_t Connection::SendAhead(std::string_view value) {
   if (session_->killed() || broken_ || writing_) return 0;
   const std::string_view before = std::string_view(session_->output).substr(written_);
   const std::array pieces{before, value, resp::kLineEnd};
+  WillSend(before.size() + value.size());
   const size_t sent =
       std::max<ssize_t>(tls_ != nullptr ? tls_->Send(pieces) : SendPieces(socket_, pieces), 0);
   CountSent(sent);
@@ -276,6 +287,7 @@ void Connection::Close() {
   const std::shared_ptr<Connection> self = shared_from_this();
   closed_ = true;
   if (tls_ != nullptr && !broken_ && !ending_) tls_->SayGoodbye();
+  buffers_.reset();
   ::close(socket_);  // the socket also leaves the set
   loop_.Forget(*this);
   session_->owner = nullptr;

@@ -9,10 +9,12 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
+#include <optional>
 
 #include "server/net/arrival.h"
 #include "server/net/event_loop.h"
 #include "server/net/read_buffer.h"
+#include "server/net/socket_budget.h"
 #include "server/node/node.h"
 
 namespace kvorum::server {
@@ -25,7 +27,8 @@ class Connection final : public std::enable_shared_from_this<Connection>, privat
     std::function<void(const std::shared_ptr<Connection>&)> closed;  // once
   };
   // Owns the socket.
-  Connection(Arrival arrival, EventLoop& loop, Node& node, Session* session, Events events);
+  Connection(Arrival arrival, EventLoop& loop, SocketBudget& budget, Node& node, Session* session,
+             Events events);
   ~Connection() override;
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
@@ -67,13 +70,15 @@ class Connection final : public std::enable_shared_from_this<Connection>, privat
   void OnReady(Readiness readiness) override { events_.ready(shared_from_this(), readiness); }
   [[nodiscard]] Readiness Wanted() const;
   void TellPoll();  // if the wishes have changed
+  void WillSend(size_t bytes);
   void CountSent(size_t bytes);
   void TransmittedPart();
   void DiscardInput();
   void EndStream();
 
   const int socket_;
-  std::unique_ptr<TlsChannel> tls_;  // null: a plain client
+  std::unique_ptr<TlsChannel> tls_;     // null: a plain client
+  std::optional<SocketShare> buffers_;  // nothing once closed
   EventLoop& loop_;
   Readiness told_;  // the wishes that the set knows
   Node& node_;

@@ -18,6 +18,7 @@
 #include "server/net/clocks.h"
 #include "server/node/acl/access.h"
 #include "server/node/audit/audit_log.h"
+#include "server/node/capacity/room.h"
 #include "server/node/cluster/neighbours.h"
 #include "server/node/push/notifications.h"
 #include "server/node/session/sessions.h"
@@ -226,6 +227,8 @@ int Reactor::Run() {
 
 void Reactor::Cron() {
   next_cron_ = BootMicros() + kCronUs;
+  socket_budget_.Tend(node_->now().boot_us, node_->room().available());
+  node_->stats().count().limited_sockets.Set(static_cast<int64_t>(socket_budget_.limited()));
   RetrySlowReaders();
   CloseOverdue();
   outside_.CloseUnused();
@@ -331,7 +334,7 @@ void Reactor::Arrived(Arrival arrival) {
   node_->audit().RecordConnect(*session);
   if (session->tls) LogInByCertificate(*node_, *session, *arrival.tls);
   auto connection = std::make_shared<Connection>(
-      std::move(arrival), loop_, *node_, session,
+      std::move(arrival), loop_, socket_budget_, *node_, session,
       Connection::Events{.ready =
                              [this](std::shared_ptr<Connection> client, Readiness readiness) {
                                ready_.push_back({std::move(client), readiness});

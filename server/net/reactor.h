@@ -109,6 +109,7 @@ class Reactor final : public Host {
   [[nodiscard]] bool DrainFinished() const;
 
   Config& config_;
+  SocketBudget socket_budget_{KernelSocketOptions()};
   EventLoop loop_;
   boost::asio::signal_set signals_;
   IoThreads io_threads_;

@@ -28,7 +28,7 @@ kvorum_e2e(
   across_shards_test copies_test long_log_test slow_node_test one_server_test peer_link_faults_test
   crash_test division_test edited_settings_test groups_test import_test io_threads_test joining_users_test membership_test
   memory_test migrate_test old_data_test peers_test queues_test replicas_test rewrite_users_test
-  standalone_role_test status_page_test unix_socket_test untrusted_text_test users_test
+  socket_buffers_test standalone_role_test status_page_test unix_socket_test untrusted_text_test users_test
   WITH ${SERVER})
 # This keeps the cores busy, and needs one leader throughout.
 kvorum_e2e(long_commands_test ALONE WITH ${SERVER})

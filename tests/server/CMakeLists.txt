@@ -19,7 +19,7 @@ kvorum_test(server_test
     client_filter_test.cc one_server_test.cc far_messages_test.cc route_test.cc clocks_test.cc
     full_disk_test.cc
     service_dir_test.cc waiter_order_test.cc follower_clients_test.cc audit_log_test.cc
-    save_test.cc scheduling_test.cc tls_session_test.cc
+    save_test.cc scheduling_test.cc socket_budget_test.cc tls_session_test.cc
   LINK kvorum_server kvorum_memory_files
   PRECOMPILED <tests/server/node_fixture.h>)
 kvorum_test(restore_simulation_test SOURCES node_fixture.cc restore_simulation_test.cc

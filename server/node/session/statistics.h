@@ -59,6 +59,7 @@ struct NodeCounters {
   };
 
   Gauge connections;
+  Gauge limited_sockets;
   Counter connections_total;
   Counter connections_rejected;
   Counter evicted_clients;        // for maxmemory-clients
