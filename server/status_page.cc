@@ -72,8 +72,10 @@ std::string ProblemOf(const Diagnosis::Finding& finding) {
 int FailuresTolerated(const Node& node, const Shard& shard) {
   int voters = 0;
   int up = 0;
+  const std::vector<NodeId> full = node.member().space().FullVoters();
   for (const Shard::Member& member : shard.members) {
-    const bool is_up = shard.own ? IsUp(node, member.id) : node.groups().Reaches(member.id);
+    const bool is_up = shard.own ? IsUp(node, member.id) && std::ranges::count(full, member.id) == 0
+                                 : node.groups().Reaches(member.id);
     const bool votes = shard.own ? node.member().core().configuration().IsVoter(member.id)
                                  : !is_up || node.groups().far_nodes().at(member.id).hosts;
     voters += votes ? 1 : 0;

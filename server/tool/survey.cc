@@ -141,7 +141,7 @@ class Survey {
     node.raft = raft;
     node.info = info.value()[0];
     node.problem = ProblemIn(raft, info.value()[0]);
-    if (raft.contains("lag_cause") && raft["lag_cause"] != "none")
+    if (raft.contains("lag_cause") && raft["lag_cause"] != "none" && !node.Has(Problem::kDiskFull))
       node.problem += " (slow " + raft["lag_cause"] + ")";
     return Status::Ok();
   }
@@ -164,6 +164,8 @@ class Survey {
       return shard;
     }
     if (row.differs_in != "nothing") shard.problem = "differs in " + row.differs_in;
+    if (leader->Has(Problem::kShardFull) || leader->Has(Problem::kDiskFull))
+      shard.problem = "writes get MISCONF, because disks are full";
     for (NodeStatus& node : shard.nodes) {
       if (node.version.empty()) continue;
       const uint64_t commit = leader->Number("commit_index");
@@ -184,6 +186,13 @@ uint64_t NodeStatus::Number(const std::string& field) const {
   return found == raft.end() ? 0 : NumberIn(found->second);
 }
 
+bool NodeStatus::Has(Problem kind) const {
+  const auto names = raft.find("problems");
+  return names != raft.end() &&
+         (" " + names->second + " ").find(" " + std::string(RowOf(kind).name) + " ") !=
+             std::string::npos;
+}
+
 std::string NodeStatus::Info(const std::string& field) const { return InfoField(info, field); }
 
 const NodeStatus* ShardStatus::Leader() const {
@@ -197,7 +206,8 @@ int ShardStatus::Voters() const {
 
 int ShardStatus::FailuresTolerated() const {
   const auto up = std::ranges::count_if(nodes, [](const NodeStatus& node) {
-    return node.Votes() && node.Number("may_vote") != 0 && node.Number("leader") != 0;
+    return node.Votes() && node.Number("may_vote") != 0 && node.Number("leader") != 0 &&
+           !node.Has(Problem::kDiskFull);
   });
   return std::max(static_cast<int>(up) - (Voters() / 2 + 1), 0);
 }

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/slots.h"
+#include "server/config/problems.h"
 #include "server/tool/cluster_client.h"
 
 namespace kvorum::server {
@@ -28,6 +29,7 @@ struct NodeStatus : NamedNode {
 
   [[nodiscard]] bool Answers() const { return !version.empty(); }
   [[nodiscard]] bool Votes() const { return membership != "learner"; }
+  [[nodiscard]] bool Has(Problem kind) const;
   // A field of `raft`. 0: it is missing.
   [[nodiscard]] uint64_t Number(const std::string& field) const;
   // A field of `info`. Empty: it is missing.
