@@ -108,8 +108,9 @@ void Sessions::CountWaiting() {
   const Micros passed = Time() - std::exchange(counted_at_, Time());
   for (size_t i = 0; i < waiting.size(); ++i) {
     NodeCounters::Admission& count = count_.admission[i];
-    if (const int64_t before = count.waiting.Get(); before != 0)
-      count.waited_us.Add(static_cast<uint64_t>(before * passed));
+    const int64_t before = count.waiting.Get();
+    if (before == 0 && waiting[i] == 0) continue;
+    count.waited_us.Add(static_cast<uint64_t>(before * passed));
     count.waiting.Set(static_cast<int64_t>(waiting[i]));
   }
 }
