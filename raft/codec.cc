@@ -192,6 +192,7 @@ struct Put {
     PutU64(out, m.entry_bytes);
     PutU64(out, m.snapshot_bytes);
     PutU64(out, m.wanted_snapshot_bytes);
+    PutU8(out, m.may_rise ? 1 : 0);
   }
 };
 
@@ -311,7 +312,7 @@ Message GetBody(Reader& in, Kind kind, Term term, const Whole& whole) {
     case Kind::kSpaceQuery:
       return SpaceQuery{term, GetBool(in)};
     case Kind::kSpaceReport:
-      return SpaceReport{term, GetId<Index>(in), in.U64(), in.U64(), in.U64()};
+      return SpaceReport{term, GetId<Index>(in), in.U64(), in.U64(), in.U64(), GetBool(in)};
   }
   in.Fail();
   return TimeoutNow{term};

@@ -140,8 +140,8 @@ struct MatchLost {
   Index index;
 };
 
-// The leader asks a member whose disk may be full, with every heartbeat. The replicas at both ends
-// handle these two.
+// The leader asks a member about its disk space. The replicas at both ends handle these two
+// messages.
 struct SpaceQuery {
   Term term;
   bool is_needed = false;  // for a majority, so it may use its reserve
@@ -154,6 +154,7 @@ struct SpaceReport {
   // It takes no entries any more, and would have space after a snapshot of this size. 0: it asks
   // for none.
   uint64_t wanted_snapshot_bytes = 0;
+  bool may_rise = false;  // entry_bytes, by a cut of its log or by a measurement that is due
 };
 
 using Message = std::variant<PreVote, PreVoteReply, Vote, VoteReply, Append, AppendReply, Heartbeat,

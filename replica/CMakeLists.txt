@@ -12,6 +12,7 @@ kvorum_library(replica
     log_limits.cc
     log_reads.cc
     log_retention.cc
+    majority_room.cc
     member.cc
     proposals.cc
     read_points.cc

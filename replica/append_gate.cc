@@ -29,7 +29,14 @@ bool AppendGate::IsClosed() const {
   if (IsNeeded()) return disk_.exhausted();
   const bool is_understood =
       was_asked() || member_.machine.feature_level() >= store::kSpaceReportLevel;
-  return disk_.spent() || disk_.exhausted() || (is_understood && disk_.is_at_reserve());
+  return disk_.TakesNoEntry() || (is_understood && disk_.is_at_reserve());
+}
+
+// The first test saves a walk through the unsaved entries.
+bool AppendGate::HoldsBesideUnsaved(uint64_t bytes) const {
+  const raft::Log& log = member_.core.log();
+  return disk_.Holds(bytes + log.bytes()) ||
+         disk_.Holds(bytes + log.BytesAfter(log.durable_index()));
 }
 
 bool AppendGate::Takes(const raft::Append& append) {
@@ -48,7 +55,7 @@ bool AppendGate::Takes(const raft::Append& append) {
   // A new leader serves no read until its first entry is committed, and a full voter is replaced by
   // entries. Neither has commands.
   const bool takes = IsClosed() ? (IsNeeded() || !has_commands) && FitsIntoLogFiles(member_, bytes)
-                                : disk_.Holds(bytes + log.BytesAfter(log.durable_index()));
+                                : HoldsBesideUnsaved(bytes);
   if (takes) disk_.OffersEnded();
   return takes;
 }
@@ -82,7 +89,8 @@ void AppendGate::Answer(NodeId from, const raft::SpaceQuery& query) {
   const uint64_t receivable = can_install ? disk_.ReceivableBytes(!query.is_needed) : 0;
   member_.seams.transport.Send(
       from, raft::SpaceReport{query.term, core.log().last_index(), disk_.EntryBytes(), receivable,
-                              wants_snapshot ? std::min(receivable, disk_.KeepableBytes()) : 0});
+                              wants_snapshot ? std::min(receivable, disk_.KeepableBytes()) : 0,
+                              disk_.MayRise()});
 }
 
 }  // namespace kvorum::replica

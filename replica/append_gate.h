@@ -27,8 +27,8 @@ class AppendGate {
   // Call it once for each snapshot that begins to arrive.
   [[nodiscard]] bool TakesSnapshot(uint64_t bytes);
   void Answer(NodeId from, const raft::SpaceQuery& query);
-  // By the present leader. A member that is far behind learns only from this that the shard has the
-  // feature level.
+  // Whether the present leader has sent a query. A member that is far behind learns only from that
+  // query that the shard has the feature level.
   [[nodiscard]] bool was_asked() const {
     return asked_in_ != Term() && asked_in_ == member_.core.term();
   }
@@ -36,6 +36,7 @@ class AppendGate {
  private:
   [[nodiscard]] bool IsNeeded() const;
   [[nodiscard]] bool IsStuck() const;
+  [[nodiscard]] bool HoldsBesideUnsaved(uint64_t bytes) const;
 
   Context member_;
   DiskRoom& disk_;

@@ -76,8 +76,8 @@ class DiskRoom {
     knows_newest_ = false;
   }
 
-  // A snapshot gives up at half of min-free-disk, so entries must stop above that. One that cannot
-  // fit anyway must not keep deletions out.
+  // Whether entries must pause for now. A snapshot gives up at half of min-free-disk, so they stop
+  // above that. A snapshot that cannot fit anyway must not keep deletions out.
   [[nodiscard]] bool spent() const {
     const bool may_fit = running_ && free_ + WriteMargin() >= owed_ + min_free_ / 2;
     return may_fit || !full() ? Left() < reserved() - min_free_ / 4 : free_ < min_free_ / 4;
@@ -86,8 +86,17 @@ class DiskRoom {
     return (free_ < reserved() && !awaits_cut_) || lacks_room_for_snapshot() ||
            (offered_entries_ != 0 && !Holds(offered_entries_));
   }
-  // No entry may take further space, whether or not a snapshot runs.
+  // Whether the disk stays without space for entries, whether or not a snapshot runs. Only this
+  // lasting state may move the leadership.
   [[nodiscard]] bool exhausted() const { return full() && !Holds(offered_entries_); }
+  [[nodiscard]] bool TakesNoEntry() const { return spent() || exhausted(); }
+  // A smaller write fits into the reserve, and waits if necessary.
+  [[nodiscard]] bool IsLargeWrite(uint64_t bytes) const {
+    return measured_ && bytes > min_free_ / 4;
+  }
+  [[nodiscard]] bool IsTooSmallFor(uint64_t large_write) const {
+    return large_write + min_free_ / 4 > free_ && !awaits_cut_;
+  }
   [[nodiscard]] bool Holds(uint64_t entry_bytes) const {
     return min_free_ == 0 || Left() >= min_free_ / 4 + entry_bytes;
   }
@@ -100,16 +109,19 @@ class DiskRoom {
   // The size of what the leader offers. The disk counts as full while that does not fit.
   void EntriesOffered(uint64_t bytes) { offered_entries_ = bytes; }
   void SnapshotOffered(uint64_t bytes) {
-    offered_snapshot_ = min_free_ != 0 && bytes > ReceivableBytes(true) ? bytes : 0;
+    offered_snapshot_ = bytes;
+    if (!lacks_room_for_snapshot()) offered_snapshot_ = 0;  // its own pieces will take space
   }
   void OffersEnded() { offered_entries_ = offered_snapshot_ = 0; }
   [[nodiscard]] bool lacks_room_for_snapshot() const {
-    return offered_snapshot_ != 0 && offered_snapshot_ > ReceivableBytes(true);
+    return min_free_ != 0 && offered_snapshot_ != 0 && offered_snapshot_ > ReceivableBytes(true);
   }
 
   // For raft::SpaceReport: the log that fits, with a margin for the age of that report; the largest
   // snapshot that can be received; and the largest that leaves room for the next one.
-  [[nodiscard]] uint64_t EntryBytes() const { return FreeAbove(min_free_ / 8 * 3); }
+  [[nodiscard]] uint64_t EntryBytes() const {
+    return measured_ ? FreeAbove(min_free_ / 8 * 3) : UINT64_MAX;
+  }
   [[nodiscard]] uint64_t ReceivableBytes(bool keeps_reserve) const {
     return std::min(FreeAbove(min_free_ / 8) + older_,
                     keeps_reserve ? HalfAbove(min_free_ / 4) : UINT64_MAX);
@@ -121,6 +133,8 @@ class DiskRoom {
   }
   [[nodiscard]] bool NextSnapshotMayFitInto(uint64_t bytes) const;
   [[nodiscard]] bool awaits_cut() const { return awaits_cut_; }
+  // Whether EntryBytes may soon be much more. Writes count twice until they are measured.
+  [[nodiscard]] bool MayRise() const { return awaits_cut_ || unmeasured_ > free_ / 8; }
   // Whether writes that add data wait for a cut or a measurement. `coming`: bytes of accepted
   // writes.
   [[nodiscard]] bool HoldsWrites(uint64_t coming) const {
@@ -147,7 +161,7 @@ class DiskRoom {
   [[nodiscard]] uint64_t FreeAbove(uint64_t floor) const {
     return Left() + unfinished_ - std::min(Left() + unfinished_, floor);
   }
-  // Of the space that this member's files have or could have.
+  // Half of the space above the floor that this member's files have or could have.
   [[nodiscard]] uint64_t HalfAbove(uint64_t floor) const {
     const uint64_t all = free_ + unfinished_ + own_files_;
     return (all - std::min(all, floor)) / 2;

@@ -75,6 +75,7 @@ void Member::EndTurn() {
   divider_.DecideIfDue();
   ProposePulse();
   space_.Tend();
+  majority_room_.Tend();
   if (replays() && core_.IsReadyLeader()) hand_over_.BeginIfReplayIsLong();
   if (Serves()) hand_over_.BeginIfSick();
   if (Serves()) hand_over_.BeginIfWished();
@@ -185,13 +186,15 @@ LogOnDisk Member::stored_log() const {
 }
 
 void Member::Heed(NodeId from, raft::Message message) {
-  // The leader takes the message for lost.
+  // For the leader, the message is lost.
   if (const auto* append = std::get_if<raft::Append>(&message); append && !gate_.Takes(*append))
     return;
   if (const auto* query = std::get_if<raft::SpaceQuery>(&message))
     return gate_.Answer(from, *query);
-  if (const auto* report = std::get_if<raft::SpaceReport>(&message))
+  if (const auto* report = std::get_if<raft::SpaceReport>(&message)) {
+    majority_room_.OnReport(from, *report);
     return space_.OnReport(from, *report);
+  }
   if (auto* piece = std::get_if<raft::InstallSnapshot>(&message))
     return HeedPiece(from, std::move(*piece));
   if (const auto* ask = std::get_if<raft::ReadIndex>(&message)) {

@@ -15,8 +15,8 @@
 // One thread calls everything.
 //
 // The member keeps the order of a turn. Its parts keep the rules: Proposals, ReadPoints,
-// TimeKeeper, Lag, HandOver, Divider, LogCut, LogRetention, LogReads, Restore, ShardSpace and
-// AppendGate.
+// TimeKeeper, Lag, HandOver, Divider, LogCut, LogRetention, LogReads, Restore, ShardSpace,
+// MajorityRoom and AppendGate.
 #pragma once
 
 #include <array>
@@ -43,6 +43,7 @@
 #include "replica/log_cut.h"
 #include "replica/log_reads.h"
 #include "replica/log_retention.h"
+#include "replica/majority_room.h"
 #include "replica/proposals.h"
 #include "replica/read_points.h"
 #include "replica/restore.h"
@@ -218,6 +219,7 @@ class Member {
   [[nodiscard]] const LeaderHealth& health() const { return health_; }
   [[nodiscard]] const DiskRoom& disk_room() const { return disk_room_; }
   [[nodiscard]] const ShardSpace& space() const { return space_; }
+  [[nodiscard]] const MajorityRoom& majority_room() const { return majority_room_; }
 
  private:
   struct DurableMessage {
@@ -267,6 +269,7 @@ class Member {
   SnapshotStreams streams_;
   SnapshotInbox inbox_;
   ShardSpace space_{context_, disk_room_, cut_, streams_};
+  MajorityRoom majority_room_{context_};
   AppendGate gate_{context_, disk_room_, cut_};
   HandOver hand_over_{context_, health_, disk_room_, space_};
 

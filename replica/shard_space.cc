@@ -30,6 +30,16 @@ bool ShardSpace::IsFull(NodeId id) const {
   return peer != nullptr && peer->fitness() == raft::Fitness::kFull && member_.Hears(*peer);
 }
 
+// A full voter would only make it harder to find a majority with space. A new member tells its
+// fitness with its first answers.
+bool ShardSpace::MayPromote(NodeId learner) const {
+  if (shard_ != Space::kForAll) return true;
+  const raft::Progress* const peer = member_.core.ProgressOf(learner);
+  const bool has_told =
+      peer != nullptr && peer->has_answered() && peer->fitness() != raft::Fitness::kUnknown;
+  return !IsFull(learner) && (has_told || !MayAsk());
+}
+
 std::vector<NodeId> ShardSpace::FullVoters() const {
   std::vector<NodeId> ids = member_.core.voters();
   std::erase_if(ids, [this](NodeId id) { return !IsFull(id); });
@@ -126,7 +136,8 @@ void ShardSpace::Tend() {
       if (peer == nullptr) continue;
       // A member that has not applied the level of its release cannot say that it is full.
       if (peer->fitness() > raft::Fitness::kUnknown || !peer->has_answered()) {
-        if (asked_.erase(id) != 0) core.Restrain(id, {});
+        if (asked_.erase(id) != 0 || ids == &members.learners)
+          core.Restrain(id, {.is_promoted = MayPromote(id)});
         continue;
       }
       Asked& asked = asked_[id];
@@ -154,8 +165,13 @@ void ShardSpace::Rescue(NodeId id, Asked& asked) {
   const Micros now = member_.now.boot_us;
   const raft::Progress& peer = *core.ProgressOf(id);
   streams_.EndIfTooLarge(id, asked.report->snapshot_bytes);
-  const uint64_t wanted = asked.report->wanted_snapshot_bytes;
   const std::optional<uint64_t> size = disk_.newest_snapshot_bytes();
+  uint64_t wanted = asked.report->wanted_snapshot_bytes;
+  // A member that is offered nothing does not know that it is stuck.
+  if (wanted == 0 && LastIndexOf(id) < core.log().base_index() &&
+      size > asked.report->snapshot_bytes) {
+    wanted = asked.report->snapshot_bytes;
+  }
   if (wanted == 0 || !size || HasAllCommitted(id) || !member_.Hears(peer) ||
       peer.state() == raft::Progress::State::kSnapshot || now < asked.rescue_at) {
     return;

@@ -36,16 +36,13 @@ class ShardSpace {
   // These three are as of the last turn. shard() is the space of the best majority, in which a
   // voter that has not told otherwise has space.
   [[nodiscard]] Space shard() const { return shard_; }
-  // The same, but only by what the voters have told. A transfer must not rest on a guess.
+  // The same space, but only by what the voters have told. A transfer must not rest on a guess.
   [[nodiscard]] Space certain() const { return certain_; }
   // Whether shard() may fall with an answer that is due. Writes wait for that answer.
   [[nodiscard]] bool is_undecided() const { return is_undecided_; }
 
   [[nodiscard]] Space CertainOf(NodeId voter) const { return SpaceOf(voter, Doubt::kFears); }
-  // A full voter would only make it harder to find a majority with space.
-  [[nodiscard]] bool MayPromote(NodeId learner) const {
-    return !IsFull(learner) || shard() != Space::kForAll;
-  }
+  [[nodiscard]] bool MayPromote(NodeId learner) const;
   [[nodiscard]] std::vector<NodeId> FullVoters() const;
 
  private:

@@ -55,7 +55,7 @@ std::vector<Message> Samples() {
           ReadIndexReply{Term(7), 12, ReadId(3), Index(9)},
           MatchLost{Term(7), Index(12)},
           SpaceQuery{Term(7), true},
-          SpaceReport{Term(7), Index(12), 3000, 2000, 1000}};
+          SpaceReport{Term(7), Index(12), 3000, 2000, 1000, true}};
 }
 
 TEST(Codec, EveryMessageComesBack) {

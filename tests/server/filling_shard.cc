@@ -91,12 +91,25 @@ bool FillingShard::RunUntil(const std::function<bool()>& condition, Micros most)
 }
 
 std::string FillingShard::Ask(NodeId id, const std::vector<std::string>& words) {
-  TestClient& client = at(id).Connect(PortKind::kProxy);
-  at(id).Push(client, Multibulk(words));
+  return AskAtOnce(id, {words}).front();
+}
+
+std::vector<std::string> FillingShard::AskAtOnce(
+    NodeId id, const std::vector<std::vector<std::string>>& requests) {
+  std::vector<TestClient*> clients;
+  for (const std::vector<std::string>& words : requests) {
+    clients.push_back(&at(id).Connect(PortKind::kProxy));
+    at(id).Push(*clients.back(), Multibulk(words));
+  }
   Step();
-  RunUntil([&] { return !client.received.empty(); }, 10 * kSecond);
-  at(id).Disconnect(client);
-  return std::exchange(client.received, {});
+  const auto waits = [](const TestClient* client) { return client->received.empty(); };
+  RunUntil([&] { return std::ranges::none_of(clients, waits); }, 10 * kSecond);
+  std::vector<std::string> replies;
+  for (TestClient* const client : clients) {
+    at(id).Disconnect(*client);
+    replies.push_back(std::exchange(client->received, {}));
+  }
+  return replies;
 }
 
 // ---- faults and changes -------------------------------------------------------------------------
@@ -129,6 +142,11 @@ void FillingShard::RemoveOtherFiles() {
   for (const NodeId id : Running()) ApplyCapacity(id);
 }
 
+void FillingShard::Enlarge(NodeId id, uint64_t bytes) {
+  disks_[id].bytes = bytes;
+  ApplyCapacity(id);
+}
+
 NodeId FillingShard::AddMember(uint64_t disk, bool stays_learner) {
   const NodeId id = ++last_id_;
   const NodeId leader = Leader();
@@ -140,6 +158,7 @@ NodeId FillingShard::AddMember(uint64_t disk, bool stays_learner) {
   disks_[id].bytes = disk;
   ApplyCapacity(id);
   at(id).node().room().LookAtMachine();
+  Step();  // a real node has measured its disk by the time it is added
   std::vector<std::string> words{"RAFT",
                                  "ADD",
                                  std::to_string(id.value()),
@@ -206,6 +225,11 @@ bool FillingShard::HasAllEntries(NodeId id) {
 
 bool FillingShard::MajorityHasFree(uint64_t bytes) {
   return HasMajority([&](NodeId id) { return HasAllEntries(id) && FreeBytes(id) >= bytes; });
+}
+
+bool FillingShard::AllHaveFree(uint64_t bytes) {
+  return Stopped().empty() &&
+         std::ranges::all_of(members_.voters, [&](NodeId id) { return FreeBytes(id) >= bytes; });
 }
 
 bool FillingShard::MajorityCanElect() {

@@ -29,6 +29,9 @@ class FillingShard {
   bool RunUntil(const std::function<bool()>& condition, Micros most);
   // Sends a request to the node's proxy port. Returns "" if it gets no reply.
   std::string Ask(NodeId id, const std::vector<std::string>& words);
+  // The same for several requests, each on its own connection.
+  std::vector<std::string> AskAtOnce(NodeId id,
+                                     const std::vector<std::vector<std::string>>& requests);
 
   // ---- faults and changes
   void Stop(NodeId id);
@@ -36,6 +39,7 @@ class FillingShard {
   // Other files grow until only so much is free. They stay until RemoveOtherFiles.
   void LeaveFree(NodeId id, uint64_t bytes);
   void RemoveOtherFiles();
+  void Enlarge(NodeId id, uint64_t bytes);
   // From now on, each round of the node's background jobs takes 50 ms.
   void SlowDownDisk(NodeId id) { disks_[id].is_slow = true; }
   // Returns the id, or none if the leader has refused.
@@ -55,7 +59,9 @@ class FillingShard {
   [[nodiscard]] bool IsFull(NodeId id) { return MemberOf(id).disk_room().full(); }
   // Whether a majority of the voters runs, has all entries, and has so many bytes free.
   [[nodiscard]] bool MajorityHasFree(uint64_t bytes);
-  // The same for room in the WAL's files, which an empty entry needs.
+  // Whether all voters run, and have so many bytes free.
+  [[nodiscard]] bool AllHaveFree(uint64_t bytes);
+  // As MajorityHasFree, for room in the WAL's files, which an empty entry needs.
   [[nodiscard]] bool MajorityCanElect();
   // In the last two seconds, the leader was full, or a majority needed a full voter.
   [[nodiscard]] bool WasShort() const { return group_.now().boot_us - short_at_ < 2 * kSecond; }

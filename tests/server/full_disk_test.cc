@@ -100,6 +100,36 @@ TEST_F(FullDisk, ALeaderWithSpaceNamesTheFullVoters) {
             (std::vector{NodeId(std::min(follower, third)), NodeId(std::max(follower, third))}));
 }
 
+TEST_F(FullDisk, TransactionsAndScriptsThatOnlyReadNeedNoFreeByte) {
+  const std::string read = "EVAL \"return redis.call('get', 'k')\" 0";
+  EXPECT_EQ(At(leader).Patiently(read), "$-1\r\n");  // a new script needs an entry
+  EXPECT_EQ(At(leader).Patiently("SET k v"), "+OK\r\n");
+  for (const uint64_t id : {leader, follower, third}) SetFree(id, 0);
+  EXPECT_EQ(LeaderAfter(2), leader);
+  for (const uint64_t id : {leader, follower}) {
+    auto client = At(id);
+    EXPECT_EQ(client.Patiently("MULTI"), "+OK\r\n");
+    EXPECT_EQ(client.Patiently("GET k"), "+QUEUED\r\n");
+    EXPECT_EQ(client.Patiently("EXEC"), "*1\r\n$1\r\nv\r\n");
+    EXPECT_EQ(client.Patiently(read), "$1\r\nv\r\n");
+    EXPECT_TRUE(
+        client.Patiently("EVAL \"return redis.call('del', 'k')\" 0").starts_with("-MISCONF"));
+    EXPECT_TRUE(client.Patiently("LPUSH list job").starts_with("-MISCONF"));
+  }
+}
+
+// The next leader could not commit its first entry, and so would serve no read.
+TEST_F(FullDisk, APreferredNodeTakesOverOnlyOnceAMajorityHasSpace) {
+  for (const uint64_t id : {third, leader}) SetFree(id, 0);
+  SetFree(follower, 0);
+  SetPriority(follower, 200);
+  SetFull(follower, false);
+  group.Advance(70'000'000);
+  EXPECT_EQ(TermNow(), first_term);
+  for (const uint64_t id : {third, leader}) SetFull(id, false);
+  EXPECT_EQ(LeaderAfter(70), follower);
+}
+
 TEST_F(FullDisk, AReadOfAnExpiredKeyNeedsNoFreeByte) {
   EXPECT_EQ(At(leader).Patiently("SET k v PX 900"), "+OK\r\n");
   for (const uint64_t id : {leader, follower, third}) SetFree(id, 0);

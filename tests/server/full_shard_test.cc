@@ -105,6 +105,25 @@ class DrawnDisks : public testing::TestWithParam<uint64_t> {
     }
   }
 
+  // The values may be larger than any disk but the ample ones, one by one or together.
+  void WriteLargeValues() {
+    const auto count = OneOf<size_t>({1, 1, 8});
+    const size_t bytes = OneOf<size_t>({kMinFree / 2, 2 * kMinFree, 10 * kMinFree}) / count;
+    Note(std::to_string(count) + " values of " + std::to_string(bytes));
+    std::vector<std::vector<std::string>> writes;
+    for (size_t i = 0; i < count; ++i)
+      writes.push_back({"SET", "large" + std::to_string(i), Noise(rng_, bytes)});
+    const bool has_room =
+        shard_.AllHaveFree(3 * count * bytes + 4 * kMinFree) && !shard_.WasShort();
+    for (const std::string& reply : shard_.AskAtOnce(OneOf(shard_.Running()), writes))
+      EXPECT_TRUE(reply == "+OK\r\n" || (reply.starts_with(kNoSpace) && !has_room)) << reply;
+    ExpectCalm();
+    for (const std::vector<std::string>& write : writes) {
+      if (!HasFailure() && shard_.MajorityHasFree(kMinFree / 2)) EXPECT_TRUE(DeleteSoon(write[1]));
+    }
+    has_large_values_ = true;
+  }
+
   void FillWithOtherFiles() {
     const bool is_slow = rng_.OneIn(1, 2);
     std::map<NodeId, uint64_t> goals;
@@ -179,6 +198,8 @@ class DrawnDisks : public testing::TestWithParam<uint64_t> {
   // Deletes keys until the rest fits on the smallest disk.
   void Drain() {
     // A member that a majority has needed may have used the room for a snapshot.
+    for (int i = 0; has_large_values_ && i < 8; ++i)
+      ASSERT_TRUE(DeleteSoon("large" + std::to_string(i)));
     const bool keeps_data = !has_lacked_a_node_ && !has_other_files_ && rng_.OneIn(2, 3);
     const uint64_t fitting = (shard_.SmallestDisk() - 3 * kMinFree) * 10 / 22 / kValueBytes;
     const uint64_t kept = keeps_data ? std::min(fitting, keys_) : 0;
@@ -221,6 +242,7 @@ class DrawnDisks : public testing::TestWithParam<uint64_t> {
   std::string history_;
   uint64_t keys_ = 0;
   bool has_other_files_ = false;
+  bool has_large_values_ = false;
   bool has_lacked_a_node_ = false;
 };
 
@@ -228,7 +250,7 @@ TEST_P(DrawnDisks, TheShardStaysReadableAndHeals) {
   ASSERT_EQ(Ask({"SET", "price", "7"}), "+OK\r\n");
   const bool has_faults = rng_.OneIn(3, 4);
   for (int action = 0; action < 6 && !HasFailure(); ++action) {
-    switch (rng_.Below(has_faults ? 11 : 6)) {
+    switch (rng_.Below(has_faults ? 12 : 7)) {
       case 0:
         RestartLeader();
         break;
@@ -239,7 +261,10 @@ TEST_P(DrawnDisks, TheShardStaysReadableAndHeals) {
         ReplaceFullVoter();
         break;
       case 6:
+        WriteLargeValues();
+        break;
       case 7:
+      case 11:
         FillWithOtherFiles();
         break;
       case 8:
@@ -313,6 +338,55 @@ TEST(SmallLeader, RefusesAValueThatIsLargerThanItsDisk) {
   const std::string reply = shard.Ask(leader, {"SET", "large", std::string(5 * kMinFree, 'v')});
   EXPECT_TRUE(reply.starts_with(kNoSpace)) << reply;
   EXPECT_EQ(shard.Ask(leader, {"SET", "small", "v"}), "+OK\r\n");
+}
+
+class SmallFollowers : public testing::Test {
+ protected:
+  SmallFollowers() {
+    for (const NodeId id : shard_.Running()) {
+      if (id != leader_) shard_.LeaveFree(id, 6 * kMinFree);
+    }
+    shard_.Run(2 * kSecond);
+  }
+
+  FillingShard shard_{{kAmpleDisk, kAmpleDisk, kAmpleDisk}};
+  const NodeId leader_ = shard_.Leader();
+  Rng rng_{1};
+};
+
+TEST_F(SmallFollowers, GetNoValueThatFitsOnlyOnTheLeader) {
+  for (const NodeId id : shard_.Running()) {
+    const std::string reply = shard_.Ask(id, {"SET", "large", Noise(rng_, 7 * kMinFree)});
+    EXPECT_TRUE(reply.starts_with(kNoSpace)) << reply;
+  }
+  EXPECT_EQ(shard_.Ask(leader_, {"SET", "large", Noise(rng_, kMinFree)}), "+OK\r\n");
+}
+
+TEST_F(SmallFollowers, GetOnlyThoseValuesOfABurstThatFit) {
+  std::vector<std::vector<std::string>> writes;
+  for (int key = 0; key < 60; ++key)
+    writes.push_back({"SET", std::to_string(key), Noise(rng_, kMinFree / 5)});
+  int stored = 0;
+  for (const std::string& reply : shard_.AskAtOnce(leader_, writes)) {
+    EXPECT_TRUE(reply == "+OK\r\n" || reply.starts_with(kNoSpace)) << reply;
+    stored += reply == "+OK\r\n" ? 1 : 0;
+  }
+  EXPECT_EQ(shard_.Ask(leader_, {"DBSIZE"}), ":" + std::to_string(stored) + "\r\n");
+  EXPECT_GT(stored, 5);
+  shard_.Run(2 * kSecond);
+  EXPECT_EQ(shard_.Ask(leader_, {"FLUSHALL"}), "+OK\r\n");
+}
+
+TEST(FullLearner, IsPromotedOnlyOnceItHasSpace) {
+  FillingShard shard({kAmpleDisk, kAmpleDisk, kAmpleDisk});
+  const NodeId id = shard.AddMember(kMinFree * 9 / 10, /*stays_learner=*/false);
+  ASSERT_NE(id, NodeId());
+  shard.Run(5 * kSecond);
+  ASSERT_TRUE(shard.IsFull(id));
+  ASSERT_EQ(shard.MemberOf(id).applied(), shard.MemberOf(shard.Leader()).applied());
+  EXPECT_FALSE(shard.members().IsVoter(id));
+  shard.Enlarge(id, kAmpleDisk);
+  EXPECT_TRUE(shard.RunUntil([&] { return shard.members().IsVoter(id); }, 5 * kSecond));
 }
 
 INSTANTIATE_TEST_SUITE_P(

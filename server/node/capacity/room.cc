@@ -20,16 +20,6 @@ namespace {
 // A write waits so long for room that nothing is making, and the room is kept so long after it.
 constexpr Micros kShortageUs = 1'000'000;
 
-// A smaller write fits into the reserve, and waits if necessary.
-bool ExceedsDisk(const Surroundings& around, store::Argv argv) {
-  uint64_t bytes = 0;
-  for (const std::string_view word : argv) bytes += word.size();
-  const uint64_t floor = around.config().min_free_disk_bytes / 4;
-  const replica::DiskRoom& disk = around.member().disk_room();
-  return bytes > floor && bytes + floor > disk.free().value_or(store::kNoLimit) &&
-         !disk.awaits_cut();
-}
-
 }  // namespace
 
 const char* Room::Refusal(const store::CommandRow& row, store::Argv argv, uint8_t database) const {
@@ -39,12 +29,9 @@ const char* Room::Refusal(const store::CommandRow& row, store::Argv argv, uint8_
   if (OutOfMemory() && store::NeedsMemory(row, argv, around_.machine().feature_level())) {
     return store::kErrMaxmemory.data();
   }
-  const replica::Space space = DiskSpace();
-  if (space == replica::Space::kNone || ExceedsDisk(around_, argv) ||
-      (space == replica::Space::kForDeletions && store::MayAddData(row, argv))) {
-    return "MISCONF Errors writing to the AOF file: No space left on device";
-  }
-  return nullptr;
+  // Scripts and transactions may turn out to be reads.
+  const bool may_only_read = row.opcode == store::Opcode::kExec || store::IsScript(row);
+  return may_only_read ? nullptr : DiskRefusal(row, argv, 0);
 }
 
 // ---- memory -------------------------------------------------------------------------------------
@@ -289,7 +276,7 @@ bool Room::WantsTurn() const {
 // Until entries are applied, or are on the disk, or the log is cut.
 bool Room::MustSlowDown() const {
   return entries_.GrowthInFlight() > most_in_flight_ || around_.member().LogFillsMemory() ||
-         around_.member().space().is_undecided() ||
+         around_.member().space().is_undecided() || MustWaitForDisks(0) ||
          around_.member().disk_room().HoldsWrites(entries_.GrowthInFlight());
 }
 
@@ -336,8 +323,10 @@ uint64_t Room::EvictableBytes() const {
 // The disk gets the keys twice: in the log, and in the next snapshot.
 std::string_view Room::ArrivalRefusal(uint64_t bytes) const {
   const replica::DiskRoom& disk = around_.member().disk_room();
-  if (RefusesData() || disk.free().value_or(store::kNoLimit) < disk.reserved() + 2 * bytes)
+  if (RefusesData() || disk.free().value_or(store::kNoLimit) < disk.reserved() + 2 * bytes ||
+      around_.member().majority_room().hoped_bytes() < 2 * bytes) {
     return "has too little free disk space";
+  }
   const uint64_t most = Limit();
   if (most != 0 && (OutOfMemory() || UsedBytes() + bytes > most + EvictableBytes()))
     return "would exceed its maxmemory";
@@ -410,12 +399,32 @@ void Room::TellShortOfMemory() {
 
 // ---- disk ---------------------------------------------------------------------------------------
 
+const char* Room::DiskRefusal(const store::CommandRow& row, store::Argv argv,
+                              uint64_t bytes) const {
+  const replica::Member& member = around_.member();
+  const replica::Space space = DiskSpace();
+  const bool is_too_large =
+      member.disk_room().IsLargeWrite(bytes) &&
+      (member.disk_room().IsTooSmallFor(bytes) || bytes > member.majority_room().hoped_bytes());
+  const bool refuses = space == replica::Space::kNone || is_too_large ||
+                       (space == replica::Space::kForDeletions && store::MayAddData(row, argv));
+  return refuses ? "MISCONF Errors writing to the AOF file: No space left on device" : nullptr;
+}
+
+// A small write that is alone always passes, because a voter that is not full has space for it.
+bool Room::MustWaitForDisks(uint64_t bytes) const {
+  const replica::Member& member = around_.member();
+  const uint64_t in_flight = entries_.GrowthInFlight();
+  return bytes + in_flight > member.majority_room().bytes() &&
+         (in_flight != 0 || member.disk_room().IsLargeWrite(bytes));
+}
+
 replica::Space Room::DiskSpace() const {
   const replica::Member& member = around_.member();
   const replica::Space shard = member.space().shard();
   if (!disk_full_) return shard;
-  return member.disk_room().spent() ? replica::Space::kNone
-                                    : std::min(shard, replica::Space::kForDeletions);
+  return member.disk_room().TakesNoEntry() ? replica::Space::kNone
+                                           : std::min(shard, replica::Space::kForDeletions);
 }
 
 void Room::LookAtMachine() {

@@ -84,6 +84,11 @@ class Room {
   // Why the leader refuses this write. nullptr: there is room.
   [[nodiscard]] const char* Refusal(const store::CommandRow& row, store::Argv argv,
                                     uint8_t database) const;
+  // The same for the disks alone, when a request of so many bytes is about to enter the log.
+  [[nodiscard]] const char* DiskRefusal(const store::CommandRow& row, store::Argv argv,
+                                        uint64_t bytes) const;
+  // Whether a majority may lack the space for so many bytes beside the writes under way.
+  [[nodiscard]] bool MustWaitForDisks(uint64_t bytes) const;
   // Whether this node lacks the memory for the copies of a request of so many bytes, while its
   // clients hold `buffered` bytes, and evictions would not help.
   [[nodiscard]] bool IsTooLarge(uint64_t bytes, uint64_t buffered) const;
@@ -113,7 +118,7 @@ class Room {
   void LookAtMachine();
   void SetDiskFull(bool full);
   [[nodiscard]] bool disk_full() const { return disk_full_; }
-  // As the leader, for lack of disk space.
+  // Whether this node, as the leader, refuses new data for lack of disk space.
   [[nodiscard]] bool RefusesData() const { return DiskSpace() != replica::Space::kForAll; }
   [[nodiscard]] bool lacks_memory() const { return lacks_memory_; }
 

@@ -212,7 +212,8 @@ Verdict Dispatcher::DispatchKnown(Session& session, const Request& request,
   if (ExpectsDebugger(session, request, row))
     return router_.Refuse(session, request, kErrNoDebugger);
   if (IsPaused(session, request, row)) return router_.Delay(session);
-  if (IsTooLarge(request.bytes())) return Reject(session, request, row, store::kErrMaxmemoryHard);
+  if (IsTooLarge(request.bytes()))
+    return router_.Reject(session, request, row, store::kErrMaxmemoryHard);
   if (const std::optional<Verdict> taken = slots_.Pass(session, request, row)) {
     if (taken == Verdict::kDone) ShowToMonitors(session, request, row);
     return *taken;
@@ -225,7 +226,7 @@ Verdict Dispatcher::DispatchKnown(Session& session, const Request& request,
         (refusal == neighbours_.Outcast() && IsOwnClient(session.source))) {
       sessions_.Close(session, Closing::kWhenIdle);
     }
-    return Reject(session, request, row, refusal);
+    return router_.Reject(session, request, row, refusal);
   }
   std::string error;
   resp::Reply reply(&error, request.protocol);
@@ -252,13 +253,6 @@ void Dispatcher::NoteRefused(Session& session, const Request& request) const {
   OpenCall& call = session.calls[request.sequence];
   call.row = index_.FindFor(request.argv);
   call.fate = OpenCall::Fate::kRejected;
-}
-
-Verdict Dispatcher::Reject(Session& session, const Request& request, const store::CommandRow& row,
-                           std::string_view error) {
-  const bool whole = row.opcode == store::Opcode::kExec;
-  return router_.Refuse(session, request,
-                        std::string(whole ? kExecAborted : "") + std::string(error));
 }
 
 // Each node on a request's way asks this, because each makes copies.

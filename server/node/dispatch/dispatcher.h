@@ -75,8 +75,6 @@ class Dispatcher {
   // Nothing: the request may run, as far as its user is concerned.
   std::optional<Verdict> CheckUser(Session& session, const Request& request,
                                    const store::CommandRow& row);
-  Verdict Reject(Session& session, const Request& request, const store::CommandRow& row,
-                 std::string_view error);
   void NoteRefused(Session& session, const Request& request) const;
   [[nodiscard]] bool IsPaused(const Session& session, const Request& request,
                               const store::CommandRow& row) const;

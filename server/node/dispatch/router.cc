@@ -173,6 +173,12 @@ Verdict Router::Refuse(Session& session, const Request& request, std::string_vie
   return Deliver(session, request, bytes);
 }
 
+Verdict Router::Reject(Session& session, const Request& request, const store::CommandRow& row,
+                       std::string_view error) {
+  const bool whole = row.opcode == store::Opcode::kExec;
+  return Refuse(session, request, std::string(whole ? kExecAborted : "") + std::string(error));
+}
+
 Next Router::CallHandler(Session& session, const Request& request, const store::CommandRow& row,
                          const RequestCost& cost, std::string& bytes) {
   resp::Reply reply(&bytes, request.protocol);
@@ -362,13 +368,29 @@ Verdict Router::RunWrite(Session& session, const Request& request, const store::
   return Propose(session, request, row);
 }
 
+// A follower with a full disk forwards what it would otherwise try as a read. The reply is in no
+// log, but neither would the refusal be.
+Verdict Router::RefuseUnlessItReads(Session& session, const Request& request,
+                                    const store::CommandRow& row, std::string_view refusal) {
+  const bool may_only_read = !request.tried && session.blocked == nullptr &&
+                             (store::IsScript(row) || (row.opcode == store::Opcode::kExec &&
+                                                       reads_.IsWorthTrying(request, row)));
+  if (may_only_read && session.Owed() && session.queue.had_write())
+    return sessions_.Stalled(session, Stall::kOrder);
+  const auto tried = may_only_read ? TryAsRead(session, request, row) : std::nullopt;
+  return tried ? *tried : Reject(session, request, row, refusal);
+}
+
 Verdict Router::Propose(Session& session, const Request& request, const store::CommandRow& row) {
   Scheduler& scheduler = sessions_.scheduler();
   const size_t bytes = request.bytes();
+  if (const char* const refusal = room_.DiskRefusal(row, request.argv, bytes))
+    return RefuseUnlessItReads(session, request, row, refusal);
   const WriteCost cost{sessions_.Expect(session, Resource::kLog, row, request),
                        session.queue.new_read_ns(), static_cast<uint32_t>(bytes)};
   batches_.MakeRoom(cost.ns());
   if (!batches_.log_has_room() || room_.MustWait(row, request.argv) ||
+      room_.MustWaitForDisks(bytes) ||
       room_.MustEvictFor(row, request.argv, request.database, bytes)) {
     return sessions_.Stalled(session, Stall::kRoom);
   }

@@ -68,6 +68,9 @@ class Router {
   // Answers the request with these bytes, or with this error, behind all earlier replies.
   Verdict Deliver(Session& session, const Request& request, std::string_view bytes);
   Verdict Refuse(Session& session, const Request& request, std::string_view error);
+  // As Refuse, but the error for a transaction says that it is discarded.
+  Verdict Reject(Session& session, const Request& request, const store::CommandRow& row,
+                 std::string_view error);
   // See Replies::RunDeferred.
   std::string RunDeferred(Session& session, const Request& request, const store::CommandRow& row);
   [[nodiscard]] bool Admits(const Session& session) const { return replies_.Admits(session); }
@@ -106,6 +109,8 @@ class Router {
                                         const store::CommandRow& row,
                                         const replica::ReadStart& start);
   Verdict RunWrite(Session& session, const Request& request, const store::CommandRow& row);
+  Verdict RefuseUnlessItReads(Session& session, const Request& request,
+                              const store::CommandRow& row, std::string_view refusal);
   Verdict Propose(Session& session, const Request& request, const store::CommandRow& row);
   [[nodiscard]] bool MayBeginBlocking(Session& session, const Request& request,
                                       const store::CommandRow& row);

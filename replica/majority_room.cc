@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replica/majority_room.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "raft/quorum.h"
+
+namespace kvorum::replica {
+namespace {
+
+// The leader subtracts its own entries from a report, so only other files make it outdated.
+constexpr Micros kReportLastsUs = 1'000'000;
+
+}  // namespace
+
+void MajorityRoom::OnReport(NodeId from, const raft::SpaceReport& report) {
+  const auto voter = voters_.find(from);
+  if (voter == voters_.end() || report.term != term_) return;
+  voter->second.report = report;
+  judge_at_ = 0;
+}
+
+void MajorityRoom::Tend() {
+  const raft::Core& core = member_.core;
+  const bool asks = core.IsLeader() && member_.machine.feature_level() >= store::kSpaceReportLevel;
+  if (std::exchange(term_, core.term()) != core.term() || !asks) {
+    voters_.clear();
+    bytes_ = hoped_bytes_ = kUnknown;
+  }
+  if (!asks || (judged_index_ == core.log().last_index() && member_.now.boot_us < judge_at_))
+    return;
+  judged_index_ = core.log().last_index();
+  judge_at_ = member_.now.boot_us + member_.options.raft.heartbeat_us;
+  const raft::Configuration& members = core.configuration();
+  std::erase_if(voters_, [&](const auto& one) { return !members.IsVoter(one.first); });
+  for (const NodeId id : members.voters) Update(id);
+  for (const NodeId id : members.old_voters) Update(id);
+  Judge();
+}
+
+uint64_t MajorityRoom::BytesAfter(Index index) const {
+  const raft::Log& log = member_.core.log();
+  return member_.seams.disk.stored().Size(index, log.durable_index()).disk +
+         log.BytesAfter(std::max(index, log.durable_index()));
+}
+
+bool MajorityRoom::IsHeard(NodeId id) const {
+  const raft::Progress* const peer = member_.core.ProgressOf(id);
+  return id == member_.core.id() || (peer != nullptr && member_.Hears(*peer));
+}
+
+void MajorityRoom::Update(NodeId id) {
+  Voter& voter = voters_[id];
+  const raft::Progress* const peer = member_.core.ProgressOf(id);
+  if (peer == nullptr) return;
+  bool is_fresh = false;
+  if (voter.report) {
+    const uint64_t reported = voter.report->entry_bytes;
+    voter.room = reported - std::min(reported, BytesAfter(voter.report->last_index));
+    is_fresh = voter.room > reported / 2 && !voter.report->may_rise;
+  }
+  const Micros pause = is_fresh ? kReportLastsUs : member_.options.raft.heartbeat_us;
+  if (peer->fitness() <= raft::Fitness::kUnknown || !peer->has_answered() || !IsHeard(id) ||
+      member_.now.boot_us < voter.asked_at + pause) {
+    return;
+  }
+  voter.asked_at = member_.now.boot_us;
+  member_.seams.transport.Send(id, raft::SpaceQuery{term_, /*is_needed=*/false});
+}
+
+// A missing majority is no matter of space.
+void MajorityRoom::Judge() {
+  const raft::Configuration& members = member_.core.configuration();
+  const bool has_majority = raft::QuorumValue(members, [this](NodeId id) { return IsHeard(id); });
+  const auto of_majority = [&](bool hopes) {
+    return raft::QuorumValue(members, [&](NodeId id) -> uint64_t {
+      if (!IsHeard(id)) return has_majority ? 0 : kUnknown;
+      const Voter& voter = voters_.at(id);
+      if (!hopes || !voter.report) return voter.room;
+      return voter.report->may_rise ? kUnknown : voter.report->entry_bytes;
+    });
+  };
+  bytes_ = of_majority(/*hopes=*/false);
+  hoped_bytes_ = of_majority(/*hopes=*/true);
+}
+
+}  // namespace kvorum::replica

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// How many bytes of further entries a majority of the voters can store, as far as their leader
+// knows. A leader cannot take an entry back. So one that fits on no majority would stop all writes
+// until somebody frees that much space.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+
+#include "replica/context.h"
+
+namespace kvorum::replica {
+
+class MajorityRoom {
+ public:
+  static constexpr uint64_t kUnknown = UINT64_MAX;
+
+  explicit MajorityRoom(const Context& member) : member_(member) {}
+
+  void OnReport(NodeId from, const raft::SpaceReport& report);
+  // Once a turn. It asks the voters that are not full. ShardSpace asks the others.
+  void Tend();
+
+  // Both figures leave out the leader's own disk. A write above the first waits for the next
+  // reports, which will not show more than the second.
+  [[nodiscard]] uint64_t bytes() const { return bytes_; }
+  [[nodiscard]] uint64_t hoped_bytes() const { return hoped_bytes_; }
+
+ private:
+  struct Voter {
+    std::optional<raft::SpaceReport> report;
+    uint64_t room = kUnknown;
+    Micros asked_at = 0;
+  };
+
+  [[nodiscard]] uint64_t BytesAfter(Index index) const;
+  [[nodiscard]] bool IsHeard(NodeId id) const;
+  void Update(NodeId id);
+  void Judge();
+
+  Context member_;
+  std::map<NodeId, Voter> voters_;
+  Term term_;  // in which they were asked
+  Index judged_index_;
+  Micros judge_at_ = 0;  // even if the log has not grown
+  uint64_t bytes_ = kUnknown;
+  uint64_t hoped_bytes_ = kUnknown;
+};
+
+}  // namespace kvorum::replica
