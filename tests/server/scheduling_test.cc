@@ -39,6 +39,14 @@ class Scheduling : public testing::Test, protected SchedulerFacts {
     }
     scheduler_.EndVisit();
   }
+  // Returns the time that the account gets before it must wait, and takes it out of the queue.
+  Nanos FillTurn(Account& account) {
+    Nanos admitted = 0;
+    scheduler_.BeginVisit(account);
+    while (scheduler_.Admit(account, Resource::kTurn, kQuantumNs)) admitted += kQuantumNs;
+    scheduler_.Forget(account);
+    return admitted;
+  }
   void FillWindow(Account& account, size_t bytes) {
     while (window_.Admit(account, bytes)) shares_.push_back(window_.Take(bytes));
   }
@@ -124,6 +132,131 @@ TEST_F(Scheduling, TheLogOpensWhenItsWritesAreAppliedOrLost) {
   EXPECT_EQ(scheduler_.VisitNext(Resource::kLog), nullptr);
   uncommitted_ = 0;
   EXPECT_EQ(scheduler_.VisitNext(Resource::kLog), accounts_.data());
+}
+
+TEST_F(Scheduling, ShortRequestsGetHalfOfTheTimeBesideManyBulkJobs) {
+  FairQueue queue(Resource::kLog, *this);
+  std::array<Account, 30> jobs;
+  for (Account& job : jobs) queue.Join(job, kQuantumNs, true);
+  constexpr Nanos kCost = kQuantumNs - 1;
+  queue.Join(accounts_[0], kCost, false);
+  int served = 0;
+  for (int pick = 0; pick < 1'000; ++pick) {
+    Account& next = queue.TakeNext();
+    const bool is_short = &next == accounts_.data();
+    served += is_short ? 1 : 0;
+    queue.Charge(next, kCost);
+    queue.Join(next, kCost, !is_short);
+  }
+  EXPECT_NEAR(served, 500, 10);
+}
+
+TEST_F(Scheduling, OneVeryLongCommandIsSoonForgiven) {
+  FairQueue queue(Resource::kTurn, *this);
+  for (size_t i = 0; i < 2; ++i) queue.Join(accounts_[i], kQuantumNs, true);
+  Account& slow = queue.TakeNext();
+  queue.Charge(slow, 100 * kMostDebtNs);
+  queue.Join(slow, kQuantumNs, true);
+  Nanos waited = 0;
+  for (Account* next = &queue.TakeNext(); next != &slow; next = &queue.TakeNext()) {
+    queue.Charge(*next, kQuantumNs);
+    queue.Join(*next, kQuantumNs, true);
+    waited += kQuantumNs;
+  }
+  EXPECT_LT(waited, 3 * kMostDebtNs);
+}
+
+TEST_F(Scheduling, AClientThatClosesAtOnceSetsNobodyAside) {
+  FairQueue queue(Resource::kLog, *this);
+  queue.Join(accounts_[0], kQuantumNs, false);
+  queue.Join(accounts_[1], kQuantumNs, false);
+  now_ += kLeastTimeoutUs / 2;
+  queue.NoteGivenUp(accounts_[0]);
+  queue.Leave(accounts_[0]);
+  queue.Join(accounts_[2], kQuantumNs, false);
+  EXPECT_EQ(&queue.TakeNext(), &accounts_[1]);
+}
+
+TEST_F(Scheduling, ManyLightClientsLeaveAGreedyOneAShareOfTheTurn) {
+  EXPECT_TRUE(AdmitInVisit(accounts_[1], Resource::kTurn, kRequestNs));
+  scheduler_.EndVisit();
+  scheduler_.BeginTurn();
+  for (int visit = 0; visit < 1'000; ++visit)
+    ASSERT_TRUE(AdmitInVisit(accounts_[1], Resource::kTurn, kRequestNs));
+  EXPECT_GE(FillTurn(accounts_[0]), 1'000 * kVisitNs);
+}
+
+TEST_F(Scheduling, TheEndOfAPipelineIsNoLightClient) {
+  scheduler_.BeginTurn();
+  FillTurn(accounts_[0]);
+  now_ += 1'000;
+  scheduler_.BeginTurn();
+  EXPECT_TRUE(AdmitInVisit(accounts_[0], Resource::kTurn, kRequestNs));
+  scheduler_.EndVisit();
+  scheduler_.BeginTurn();
+  EXPECT_EQ(FillTurn(accounts_[0]), kLongTurnNs);
+}
+
+TEST_F(Scheduling, ShortRequestsAloneKeepTheLongTurns) {
+  scheduler_.BeginTurn();
+  EXPECT_TRUE(AdmitInVisit(accounts_[1], Resource::kTurn, kRequestNs));
+  EXPECT_TRUE(scheduler_.Admit(accounts_[1], Resource::kLog, 2 * kLightNs));
+  scheduler_.EndVisit();
+  scheduler_.BeginTurn();
+  EXPECT_EQ(FillTurn(accounts_[0]), kLongTurnNs);
+}
+
+TEST_F(Scheduling, ALargeReplyUsesUpTheTurn) {
+  scheduler_.BeginTurn();
+  scheduler_.BeginVisit(accounts_[0]);
+  scheduler_.NoteRun(accounts_[0], {.kind = 1}, 0, kLongTurnNs * kSentBytesPerNs);
+  EXPECT_EQ(FillTurn(accounts_[1]), 0);
+}
+
+TEST(Estimates, FollowACommandThatHasBecomeCheap) {
+  CostEstimate estimate(1, 0);
+  for (int request = 0; request < 10'000; ++request) estimate.Add(kQuantumNs);
+  for (int request = 0; request < 1'000; ++request) estimate.Add(1'000);
+  EXPECT_LT(estimate.ns(), 2'000);
+}
+
+TEST(Estimates, ApplyToTheNextOfAClientsGeneratedScripts) {
+  CostModel model;
+  SessionCosts own;
+  for (uint32_t kind = 1; kind < 100; ++kind)
+    model.Learn(own, {.kind = kind, .is_new_script = true, .ns = own.new_script_ns}, 5'000);
+  EXPECT_LT(own.new_script_ns, 6'000);
+}
+
+TEST(LogWindow, SpreadsARoundTripsWorkOverThatTime) {
+  WriteWindow window;
+  window.NoteCommit(40'000, 0);
+  for (int write = 0; write < 20; ++write) window.Add(1'000'000, 10, 0);
+  EXPECT_FALSE(window.IsFull());
+  EXPECT_GT(window.PacedUntil(), 10'000);
+}
+
+TEST(LogWindow, DoesNotGrowWithTheNodesOwnLongTurns) {
+  WriteWindow window;
+  window.NoteCommit(40'000, 39'000);
+  for (int write = 0; write < 4; ++write) window.Add(1'000'000, 10, 0);
+  EXPECT_TRUE(window.IsFull());
+}
+
+TEST(LogWindow, TakesMoreBytesBetweenDistantNodes) {
+  WriteWindow window;
+  window.NoteCommit(40'000, 0);
+  window.Add(1'000, kNarrowWindowBytes, 0);
+  EXPECT_FALSE(window.IsFull());
+}
+
+TEST(LogWindow, IsRefilledInLargeStepsWhileItIsWide) {
+  WriteWindow window;
+  window.SetWide(true);
+  while (!window.IsFull()) window.Add(kQuantumNs, 10, 0);
+  Nanos freed = 0;
+  for (; window.IsFull(); freed += kQuantumNs) window.Remove(kQuantumNs, 10, kQuantumNs);
+  EXPECT_GE(freed, kRefillNs);
 }
 
 TEST_F(Scheduling, AFormerLeaderReleasesItsWaitingWrites) {

@@ -74,8 +74,7 @@ void FairQueue::ChargeContended(Account& account, Nanos cost) {
   virtual_time_ += cost / static_cast<Nanos>(size_ + 1);
   place.finish = std::min(place.finish + cost, virtual_time_ + kMostDebtNs);
   Band& band = bands_[place.band];
-  // A session that was wrongly taken for short must not use up the share of those that are.
-  band.served += band.stride * (place.band == kShort ? std::min(cost, kQuantumNs) : cost);
+  band.served += band.stride * cost;
 }
 
 // Under a real overload, each session that is set aside gives up too, so the budget grows. A single
@@ -84,7 +83,7 @@ void FairQueue::NoteGivenUp(Account& account) {
   const Micros now = facts_.Time();
   const FairPlace& place = PlaceOf(account);
   if (!place.waits() || now - place.since < kLeastTimeoutUs) return;
-  patience_ = std::max(now - place.since, patience_ - patience_ / 16);
+  patience_ = now - place.since;
   late_budget_ = std::min(late_budget_ + kLatePerTimeout, size_);
 }
 

@@ -21,7 +21,7 @@ inline constexpr Nanos kRequestNs = 400;
 // A visit may use so much without a queue, because its system calls cost about as much.
 inline constexpr Nanos kLightNs = 50'000;
 // Hundreds of short pipelines add up, so they share this much in each turn. Then each gets only
-// kCrowdedLightNs without a queue. This applies only while some client needs no more than that.
+// kCrowdedLightNs without a queue.
 inline constexpr Nanos kFreePerTurnNs = 500'000;
 inline constexpr Nanos kCrowdedLightNs = 3'000;
 // A client that is taken from a queue gets this much time, or one command.
@@ -66,8 +66,6 @@ inline constexpr Nanos kSlackNs = 1'000'000;
 inline constexpr Nanos kWideSlackNs = 18'000'000;
 // A wide window is refilled in steps of this size, because each costs a sync on every node.
 inline constexpr Nanos kRefillNs = 12'000'000;
-// Commits arrive in groups, and up to so much is admitted after each of them.
-inline constexpr Nanos kBurstNs = 4'000'000;
 // A narrow window has at least so many bytes, or what 100 MB a second bring in the quickest commit.
 inline constexpr Nanos kNarrowWindowBytes = Nanos{2} << 20;
 inline constexpr Nanos kNsPerWindowByte = 10;

@@ -32,8 +32,6 @@ Account* Scheduler::VisitNext(Resource resource) {
   if (queue.empty() || !IsFree(resource)) return nullptr;
   Account& account = queue.TakeNext();
   BeginVisit(account);
-  // The writes of a quantum must be parsed, too.
-  allowances_[static_cast<size_t>(Resource::kTurn)].light = kQuantumNs;
   allowances_[static_cast<size_t>(resource)] = {
       .light = 0,
       .quantum = resource == Resource::kTurn ? std::min(kQuantumNs, turn_left_) : kQuantumNs};
@@ -45,7 +43,6 @@ Account* Scheduler::VisitNextOfLinks() {
     Account* const account = window.VisitNext();
     if (account == nullptr) continue;
     BeginVisit(*account);
-    allowances_[static_cast<size_t>(Resource::kTurn)].light = kQuantumNs;
     return account;
   }
   return nullptr;

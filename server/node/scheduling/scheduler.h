@@ -44,8 +44,7 @@ class Scheduler {
     EndVisit();
     visited_ = &account;
     allowances_ = {};
-    const bool is_crowded = free_left_ <= 0 || (!queues_[0].empty() && account.heavy_until > now_);
-    if (is_crowded && now_ < has_tiny_until_) allowances_[0].light = kCrowdedLightNs;
+    if (free_left_ <= 0) allowances_[0].light = kCrowdedLightNs;
     light_at_start_ = allowances_[0].light;
   }
   // Begins the visit of the next session that waits for the resource. nullptr: none may go now.
@@ -56,7 +55,6 @@ class Scheduler {
     free_left_ -= std::max<Nanos>(used - kCrowdedLightNs, 0);
     if (used != 0 && visited_->heavy_until <= now_) {
       light_seen_at_ = now_;
-      if (used > 0 && used < kCrowdedLightNs) has_tiny_until_ = now_ + kLightLastsUs;
       turn_left_ += kVisitNs;
     }
     visited_ = nullptr;
@@ -131,7 +129,6 @@ class Scheduler {
   Micros now_ = 0;  // of this turn
   Micros light_seen_at_ = 0;
   Micros has_heavy_until_ = 0;
-  Micros has_tiny_until_ = 0;
   Nanos turn_left_ = 0;
   Nanos free_left_ = 0;
   Nanos light_at_start_ = 0;  // of this visit

@@ -22,11 +22,9 @@ class WriteWindow {
     return Excess() >= (is_wide_ && was_filled_ ? -kRefillNs : 0) ||
            (!is_wide_ && bytes_ >= NarrowBytes());
   }
-  // The time from which the pace allows the next write. Commits arrive in groups, and as much must
-  // be admitted after each of them.
+  // The time from which the pace allows the next write.
   [[nodiscard]] Micros PacedUntil() const {
-    const Nanos burst = Slack() + std::min(latency_ / 2, kBurstNs);
-    return open_ == 0 ? 0 : (paced_ - Paced(newest_) - burst) / kNsPerUs;
+    return open_ == 0 ? 0 : (paced_ - Paced(newest_) - Slack()) / kNsPerUs;
   }
   [[nodiscard]] bool empty() const { return open_ == 0 && bytes_ == 0; }
   [[nodiscard]] Nanos newest() const { return newest_; }
@@ -51,10 +49,7 @@ class WriteWindow {
     if (commits_++ % kCommitsPerEpoch == 0) least_ = {commits_ == 1 ? whole : least_[1], whole};
     least_[1] = std::min(least_[1], whole);
     const Nanos sample = std::max<Nanos>(whole - unread * kNsPerUs, 1);
-    // One stall of a disk must not open the window wide.
-    latency_ = latency_ == 0
-                   ? sample
-                   : latency_ + (std::min(sample, 2 * latency_ + kSlackNs) - latency_) / 8;
+    latency_ = latency_ == 0 ? sample : latency_ + (sample - latency_) / 8;
   }
 
  private:
