@@ -348,7 +348,9 @@ class Call {
     return context_.keyspace.short_of_memory() || context_.bounds.above_soft;
   }
   // The log's time in microseconds, later for each call. Writes only.
-  int64_t NextTime() { return WritableKeyspace().scripts().NextTime(log_time()); }
+  int64_t NextTime(int64_t us_within = 0) {
+    return WritableKeyspace().scripts().NextTime(log_time(), us_within);
+  }
   [[nodiscard]] const SubscriberView& subscribers() const;
   // Sends a message to the subscribers of every node, in the order of the log.
   void Publish(std::string_view channel, std::string_view text, bool shard,

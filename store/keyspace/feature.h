@@ -48,7 +48,7 @@ inline constexpr Feature kFeatures[] = {
     {10, "0.5.0", "an edit of the configuration files applies once for the cluster"},
     {11, "0.6.0", "scripts call INFO; one queue of waiters; members report their overhead"},
     {12, "0.7.0", "results that 0.6.0 had wrong in scripts, capture and MIGRATE"},
-    {13, "0.8.0", "full members report what they can still store"},
+    {13, "0.8.0", "members report their disk space; SCAN and TIME in scripts"},
 };
 
 inline constexpr FeatureLevel kFirstFeatureLevel = 1;
@@ -150,8 +150,11 @@ inline constexpr FeatureLevel kDroppedForwardsLevel = 12;
 inline constexpr FeatureLevel kWarmUpLevel = 12;
 // A script's message to another shard names the script's slot and the epoch of its owner.
 inline constexpr FeatureLevel kSlotEpochLevel = 12;
-// The leader asks full members what they can still store, and they keep a reserve for a snapshot.
+// The leader asks members what they can still store, and full ones keep a reserve for a snapshot.
 inline constexpr FeatureLevel kSpaceReportLevel = 13;
+// In scripts, SCAN keeps to its count within a slot, and TIME has varying microseconds.
+inline constexpr FeatureLevel kScriptPagesLevel = 13;
+inline constexpr FeatureLevel kScriptMicrosLevel = 13;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
 inline constexpr size_t kMaxReleaseBytes = 32;

@@ -84,8 +84,8 @@ void ScriptCache::Clear() {
   loaded_ = {};
 }
 
-int64_t ScriptCache::NextTime(UnixMs now) {
-  const int64_t us = now * 1000;
+int64_t ScriptCache::NextTime(UnixMs now, int64_t us_within) {
+  const int64_t us = now * 1000 + us_within;
   last_time_ = last_time_ - us > kSetBackUs ? us : std::max(us, last_time_ + 1);
   return last_time_;
 }

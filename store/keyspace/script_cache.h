@@ -73,7 +73,7 @@ class ScriptCache {
   // Microseconds since 1970, later than in every earlier call, because rate limiters use the time
   // as a unique member. Only when the log's time was set back by a second or more, this goes back,
   // too.
-  int64_t NextTime(UnixMs now);
+  int64_t NextTime(UnixMs now, int64_t us_within = 0);
   // For keys that move to another shard.
   [[nodiscard]] int64_t last_time() const { return last_time_; }
   void RaiseLastTime(int64_t time) { last_time_ = std::max(last_time_, time); }

@@ -111,6 +111,15 @@ const CommandRow* KnownPubsubRow(Argv words) {
   return ScriptRun::current->call.feature_level() >= kOneServerLevel ? PubsubRowOf(words) : nullptr;
 }
 
+// The log's time has only milliseconds, but scripts draw lots with the last digits of TIME. A hash
+// gives all replicas the same ones. It is a part of the log's format.
+int64_t MicrosWithin(const Call& call, UnixMs ms) {
+  if (call.feature_level() < kScriptMicrosLevel) return 0;
+  uint64_t bits = static_cast<uint64_t>(ms) * 0x9E3779B97F4A7C15ULL;
+  bits = (bits ^ (bits >> 32)) * 0xD6E8FEB86659FD93ULL;
+  return static_cast<int64_t>((bits >> 32) % 1000);
+}
+
 // Commands without any state, which scripts may call all the same.
 bool RunOwn(Argv words, resp::Reply& reply) {
   ScriptRun& run = *ScriptRun::current;
@@ -121,7 +130,9 @@ bool RunOwn(Argv words, resp::Reply& reply) {
     // Only the log can promise a later time to each call.
     const bool ascends = run.may_write && !run.call.accepts_stale();
     if (ascends) RequireLog(run);
-    const int64_t us = ascends ? run.call.NextTime() : run.call.display_now() * 1000;
+    const UnixMs ms = ascends ? run.call.log_time() : run.call.display_now();
+    const int64_t within = MicrosWithin(run.call, ms);
+    const int64_t us = ascends ? run.call.NextTime(within) : ms * 1000 + within;
     reply.Array(2);
     reply.BulkInteger(us / 1'000'000);
     reply.BulkInteger(us % 1'000'000);

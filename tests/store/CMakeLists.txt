@@ -51,7 +51,7 @@ kvorum_test(store_test
     record_test.cc
     replication_test.cc
     same_on_every_cpu_test.cc
-    scan_test.cc
+    scan_test.cc script_time_test.cc
     script_test.cc
     settings_test.cc
     slot_table_test.cc
