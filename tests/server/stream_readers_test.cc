@@ -63,6 +63,42 @@ TEST_F(StreamReaders, ATransactionThatTakesBackItsEntryServesNobody) {
   EXPECT_EQ(reader.Heard(), "");
 }
 
+TEST_F(StreamReaders, WritesThatBringNoEntryRunNoReader) {
+  const Client writer = At(leader);
+  for (int id = 1; id <= 8; ++id) writer("XADD s " + std::to_string(id) + "-1 f v");
+  const Client reader = At(follower);
+  (void)reader.Patiently("XREAD BLOCK 0 STREAMS s $");
+  (void)writer.Patiently("XDEL s 1-1");
+  const Counter& reads = reader.node.node().machine().stats().reads;
+  const uint64_t before = reads.Get();
+  for (const std::string write :
+       {"XDEL s 2-1", "XDEL s 8-1", "XTRIM s MINID 4", "EXPIRE s 100", "PERSIST s", "XSETID s 8-5",
+        "XGROUP CREATE s g 0", "XGROUP CREATECONSUMER s g c", "XGROUP DESTROY s g",
+        "EVAL \"return redis.call('XDEL', 's', '5-1')\" 0"}) {
+    EXPECT_FALSE(writer.Patiently(write).starts_with('-')) << write;
+    EXPECT_EQ(reads.Get(), before) << write;
+  }
+  (void)writer.Patiently("XADD s 9-1 f v");
+  EXPECT_EQ(reader.Heard(), Entry("9-1"));
+}
+
+TEST_F(StreamReaders, ALaterReaderGetsALowerIdOfANewStream) {
+  for (const std::string removal : {"DEL s", "FLUSHALL", "PEXPIRE s 1", "SWAPDB 0 1"}) {
+    const Client writer = At(leader);
+    (void)writer.Patiently("FLUSHALL\nXADD s 4-1 f v");
+    const Client earlier = At(follower);
+    (void)earlier.Patiently("XREAD BLOCK 0 STREAMS s 9-0");
+    (void)writer.Patiently("XADD s 5-1 f v\n" + removal);
+    group.Advance(500'000);
+    const Client later = At(follower);
+    EXPECT_EQ(later.Patiently("XREAD BLOCK 0 STREAMS s $"), "");
+    (void)writer.Patiently("XADD s 1-1 f v");
+    EXPECT_EQ(later.Heard(), Entry("1-1")) << removal;
+    (void)writer.Patiently("XADD other 9-1 f v\nRENAME other s");
+    EXPECT_EQ(earlier.Heard(), Entry("9-1")) << removal;
+  }
+}
+
 TEST_F(StreamReaders, TheLeaderResolvesDollarForALaggingFollower) {
   group.at(leader).WithholdEntries(NodeId(follower));
   At(leader)("XADD s 1-1 f v");

@@ -252,13 +252,19 @@ void BlockedClients::OnChange(const store::Change& change) {
     for (auto& [key, awaited] : by_key_) {
       if (key.database != change.database) continue;
       awaited.read_at = {};
+      awaited.read_up_to = {};
       Offer(key);
     }
     return;
   }
   const auto it = by_key_.find({change.database, change.key});
   const Index entry = around_.machine().applied();
-  if (it != by_key_.end() && std::exchange(it->second.offered_in, entry) != entry) Offer(it->first);
+  if (it == by_key_.end() || std::exchange(it->second.offered_in, entry) == entry) return;
+  // The key may have lost entries outside of a command, or while it had no reader.
+  store::StreamId& read_up_to = it->second.read_up_to;
+  if (read_up_to != store::StreamId())
+    read_up_to = std::min(read_up_to, around_.machine().NewestId(change.database, change.key));
+  Offer(it->first);
 }
 
 void BlockedClients::ServeReaders(const store::Change& change, Position position,
@@ -266,9 +272,9 @@ void BlockedClients::ServeReaders(const store::Change& change, Position position
   const auto it = by_key_.find({change.database, change.key});
   if (it == by_key_.end() || std::exchange(it->second.read_at, position) == position) return;
   const auto readers = it->second.by_kind.find({store::Type::kStream, std::nullopt, true, false});
-  const auto content = around_.machine().Look(change.database, change.key);
-  if (readers == it->second.by_kind.end() || !content || content->type != store::Type::kStream)
-    return;
+  if (readers == it->second.by_kind.end()) return;
+  const store::StreamId newest = around_.machine().NewestId(change.database, change.key);
+  if (newest <= std::exchange(it->second.read_up_to, newest)) return;
   // A client that is served leaves the map.
   for (const auto& [ticket, session] : std::map(readers->second)) {
     const BlockedCommand& command = *session->blocked;
@@ -304,6 +310,7 @@ void BlockedClients::Offer(const store::WatchedKey& key) {
 }
 
 void BlockedClients::TryAll() {
+  for (auto& [key, awaited] : by_key_) awaited.read_up_to = {};
   for (const auto& [ticket, session] : by_ticket_) {
     if (!session->blocked->exec) Wake(*session);
   }

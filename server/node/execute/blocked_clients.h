@@ -147,8 +147,9 @@ class BlockedClients {
   using Kind = std::tuple<store::Type, std::optional<std::string>, bool, bool>;
   struct Awaited {
     std::map<Kind, std::map<uint64_t, Session*>> by_kind;  // and then by ticket
-    Index offered_in;  // the last entry that has changed the key
-    Position read_at;  // of the last ServeReaders
+    Index offered_in;            // the last entry that has changed the key
+    Position read_at;            // of the last ServeReaders
+    store::StreamId read_up_to;  // no waiting XREAD wants an entry up to this one
   };
 
   static Kind KindOf(const BlockedCommand& command) {
