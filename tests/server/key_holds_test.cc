@@ -153,6 +153,25 @@ TEST_F(MigrateInUse, TheHoldSurvivesAFailover) {
   EXPECT_EQ(writer.After(0), ":1\r\n");
 }
 
+// Either follower may be the host through which the other shard renews the hold.
+TEST_F(MigrateInUse, TheHoldSurvivesASilentRelayHost) {
+  for (uint64_t silent = 1; silent <= 3; ++silent) {
+    if (silent == Leader()) EXPECT_EQ(At(silent)("RAFT TRANSFER").find("-ERR"), std::string::npos);
+    group.Advance(5'000'000);
+    const Client writer = At(Leader());
+    writer("SET b 5");
+    const Client mover = Migrate(7);
+    group.Advance(300'000);
+    group.Cut({NodeId(silent)});
+    EXPECT_EQ(writer("INCR b"), "");
+    EXPECT_EQ(writer.After(3 * KeyHolds::kLeaseUs), "") << "node " << silent;
+    group.Heal();
+    group.Advance(2'000'000);
+    EXPECT_EQ(Accept(mover), "+OK\r\n");
+    EXPECT_EQ(writer.After(2 * KeyHolds::kLeaseUs), ":1\r\n");
+  }
+}
+
 TEST_F(MigrateInUse, ASilentNodeLosesItsHoldAndNoWrite) {
   const Client writer = At(Leader());
   writer("SET b old");

@@ -15,6 +15,9 @@ namespace {
 
 constexpr size_t kMostRunningTransfers = 16;
 constexpr int kMostTransferAttempts = 8;
+// A relayed write waits for a hung host longer than a lease lasts. A new session picks another
+// host.
+constexpr Micros kHoldPatienceUs = KeyHolds::kRenewalUs / 2;
 constexpr std::string_view kErrKeepsChanging =
     "IOERR a key kept changing during MIGRATE. It stays here, and the target has an older value";
 
@@ -78,12 +81,12 @@ void KeyTransfers::Start(Job& job) {
   if (!LacksHold(job)) return Read(job);
   job.step = Step::kHolding;
   job.holder = inner_.Open({}, std::nullopt);
+  job.owner = std::to_string(start_) + "-" + std::to_string(job.holder->id);
   SendHold(job, store::kHoldOn);
 }
 
 void KeyTransfers::SendHold(Job& job, std::string_view on_or_off) {
-  std::vector<std::string> argv{std::string(store::kHoldKeysName),
-                                std::to_string(start_) + "-" + std::to_string(job.holder->id),
+  std::vector<std::string> argv{std::string(store::kHoldKeysName), job.owner,
                                 std::string(on_or_off)};
   // A release needs a key only to find its shard.
   const std::vector<std::string>& keys = job.transfer.keys;
@@ -92,17 +95,32 @@ void KeyTransfers::SendHold(Job& job, std::string_view on_or_off) {
   inner_.Send(*job.holder, {.argv = std::move(argv),
                             .database = job.request.database,
                             .form = store::Opcode::kHoldKeys});
-  job.renew_at = around_.now().boot_us + KeyHolds::kRenewalUs;
+  job.hold_sent_at = around_.now().boot_us;
+}
+
+// The stuck session stays open, because its command may only be slow. A late renewal holds the keys
+// for one more lease at most.
+void KeyTransfers::RepeatHoldIfStuck(Job& job) {
+  const Micros now = around_.now().boot_us;
+  if (job.step == Step::kHolding || now < job.hold_sent_at + kHoldPatienceUs) return;
+  if (job.step == Step::kReleasing && now >= job.released_at + KeyHolds::kLeaseUs) return;
+  job.stuck_holders.push_back(std::exchange(job.holder, inner_.Open({}, std::nullopt)));
+  SendHold(job, job.step == Step::kReleasing ? store::kHoldOff : store::kHoldOn);
 }
 
 void KeyTransfers::TendHold(Job& job) {
+  const auto waits = [](const Session& one) {
+    return !one.killed() && (one.Owed() || one.HasWork());
+  };
+  std::erase_if(job.stuck_holders, [&](const InnerClients::Handle& one) { return !waits(*one); });
   Session& holder = *job.holder;
-  if (!holder.killed() && (holder.Owed() || holder.HasWork())) return;
+  if (waits(holder)) return RepeatHoldIfStuck(job);
   const std::string reply = std::exchange(holder.output, {});
   if (job.step == Step::kReleasing) {
     job.step = Step::kDone;
   } else if (job.step != Step::kHolding) {
-    if (around_.now().boot_us >= job.renew_at && !holder.killed()) SendHold(job, store::kHoldOn);
+    if (around_.now().boot_us >= job.hold_sent_at + KeyHolds::kRenewalUs && !holder.killed())
+      SendHold(job, store::kHoldOn);
   } else if (reply.starts_with("-INDOUBT")) {
     SendHold(job, store::kHoldOn);
   } else if (reply.starts_with("-CLUSTERDOWN")) {
@@ -224,6 +242,7 @@ void KeyTransfers::Finish(Job& job, std::string reply) {
   Session& client = *job.client;
   job.step = job.holder == nullptr ? Step::kDone : Step::kReleasing;
   job.bytes = 0;
+  job.released_at = around_.now().boot_us;
   if (job.holder != nullptr) SendHold(job, store::kHoldOff);
   if (job.session != nullptr)
     client.last_write = std::max(client.last_write, job.session->last_write);

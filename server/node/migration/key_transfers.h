@@ -69,13 +69,17 @@ class KeyTransfers {
     std::string first_error{};  // of the target, for one key
     // The hold has its own session, so that no step delays a renewal. Null: it has no hold.
     InnerClients::Handle holder{};
-    Micros renew_at = 0;
+    std::vector<InnerClients::Handle> stuck_holders{};
+    std::string owner{};
+    Micros hold_sent_at = 0;
+    Micros released_at = 0;
   };
 
   void Advance(Job& job);
   [[nodiscard]] bool LacksHold(const Job& job) const;
   void Start(Job& job);
   void SendHold(Job& job, std::string_view on_or_off);
+  void RepeatHoldIfStuck(Job& job);
   void TendHold(Job& job);
   void Send(Job& job, std::vector<std::string> argv);
   // False: more replies are to come, or the job has failed.
