@@ -23,6 +23,8 @@ class AppendGate {
 
   // Whether this member takes only entries that need no further space.
   [[nodiscard]] bool IsClosed() const;
+  // Whether others commit entries that this member refuses, so that it cannot serve reads.
+  [[nodiscard]] bool FallsBehind() const { return disk_.has_offer() && IsClosed() && !IsNeeded(); }
   [[nodiscard]] bool Takes(const raft::Append& append);
   // Call it once for each snapshot that begins to arrive.
   [[nodiscard]] bool TakesSnapshot(uint64_t bytes);

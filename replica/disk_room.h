@@ -112,6 +112,7 @@ class DiskRoom {
     offered_snapshot_ = bytes;
     if (!lacks_room_for_snapshot()) offered_snapshot_ = 0;  // its own pieces will take space
   }
+  [[nodiscard]] bool has_offer() const { return offered_entries_ != 0 || offered_snapshot_ != 0; }
   void OffersEnded() { offered_entries_ = offered_snapshot_ = 0; }
   [[nodiscard]] bool lacks_room_for_snapshot() const {
     return min_free_ != 0 && offered_snapshot_ != 0 && offered_snapshot_ > ReceivableBytes(true);
@@ -120,7 +121,7 @@ class DiskRoom {
   // For raft::SpaceReport: the log that fits, with a margin for the age of that report; the largest
   // snapshot that can be received; and the largest that leaves room for the next one.
   [[nodiscard]] uint64_t EntryBytes() const {
-    return measured_ ? FreeAbove(min_free_ / 8 * 3) : UINT64_MAX;
+    return measured_ ? FreeAbove(EntryFloor()) : UINT64_MAX;
   }
   [[nodiscard]] uint64_t ReceivableBytes(bool keeps_reserve) const {
     return std::min(FreeAbove(min_free_ / 8) + older_,
@@ -146,6 +147,8 @@ class DiskRoom {
     return measured_ ? std::optional(free_) : std::nullopt;
   }
   [[nodiscard]] uint64_t reserved() const { return min_free_ + owed_; }
+  // What EntryBytes is on a disk that is about to become full.
+  [[nodiscard]] uint64_t EntryBytesOfReserve() const { return reserved() - EntryFloor(); }
   // The space that other files must leave free. It is enough that the disk is not short, and so
   // little that a log within its budget does not crowd them out.
   [[nodiscard]] uint64_t protected_bytes() const { return protected_; }
@@ -155,6 +158,7 @@ class DiskRoom {
 
  private:
   [[nodiscard]] uint64_t NextSnapshotBytes(uint64_t logged) const;
+  [[nodiscard]] uint64_t EntryFloor() const { return min_free_ / 8 * 3; }
   [[nodiscard]] uint64_t WriteMargin() const { return 3 * largest_write_; }
   [[nodiscard]] uint64_t WithMargin(uint64_t snapshot) const;
   [[nodiscard]] uint64_t Left() const { return free_ - std::min(free_, unmeasured_); }

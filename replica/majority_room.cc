@@ -21,12 +21,20 @@ void MajorityRoom::OnReport(NodeId from, const raft::SpaceReport& report) {
   judge_at_ = 0;
 }
 
+// The figures are out of date until the end of this turn, and no large write may use them.
+void MajorityRoom::Forget(NodeId peer) {
+  if (voters_.erase(peer) == 0) return;
+  certain_bytes_ = 0;
+  judge_at_ = 0;
+}
+
 void MajorityRoom::Tend() {
   const raft::Core& core = member_.core;
   const bool asks = core.IsLeader() && member_.machine.feature_level() >= store::kSpaceReportLevel;
   if (std::exchange(term_, core.term()) != core.term() || !asks) {
     voters_.clear();
-    bytes_ = hoped_bytes_ = kUnknown;
+    certain_bytes_ = bytes_ = hoped_bytes_ = kUnknown;
+    judge_at_ = 0;
   }
   if (!asks || (judged_index_ == core.log().last_index() && member_.now.boot_us < judge_at_))
     return;
@@ -83,6 +91,10 @@ void MajorityRoom::Judge() {
   };
   bytes_ = of_majority(/*hopes=*/false);
   hoped_bytes_ = of_majority(/*hopes=*/true);
+  certain_bytes_ = raft::QuorumValue(members, [this](NodeId id) -> uint64_t {
+    const Voter& voter = voters_.at(id);
+    return id == member_.core.id() || (voter.report && IsHeard(id)) ? voter.room : 0;
+  });
 }
 
 }  // namespace kvorum::replica

@@ -20,11 +20,15 @@ class MajorityRoom {
   explicit MajorityRoom(const Context& member) : member_(member) {}
 
   void OnReport(NodeId from, const raft::SpaceReport& report);
+  // The link to the peer has broken, perhaps because it has died.
+  void Forget(NodeId peer);
   // Once a turn. It asks the voters that are not full. ShardSpace asks the others.
   void Tend();
 
-  // Both figures leave out the leader's own disk. A write above the first waits for the next
-  // reports, which will not show more than the second.
+  // These figures leave out the leader's own disk. In bytes(), a voter that has not reported has
+  // space, and in certain_bytes() it has none. The next reports will not show more than
+  // hoped_bytes().
+  [[nodiscard]] uint64_t certain_bytes() const { return certain_bytes_; }
   [[nodiscard]] uint64_t bytes() const { return bytes_; }
   [[nodiscard]] uint64_t hoped_bytes() const { return hoped_bytes_; }
 
@@ -45,6 +49,7 @@ class MajorityRoom {
   Term term_;  // in which they were asked
   Index judged_index_;
   Micros judge_at_ = 0;  // even if the log has not grown
+  uint64_t certain_bytes_ = kUnknown;
   uint64_t bytes_ = kUnknown;
   uint64_t hoped_bytes_ = kUnknown;
 };

@@ -267,7 +267,7 @@ ReadStart Member::StartRead() {
 }
 
 bool Member::AppliesEntries() const {
-  return !takes_snapshot() && !gate_.IsClosed() && !replays() && !lag_.is_severe();
+  return !takes_snapshot() && !gate_.FallsBehind() && !replays() && !lag_.is_severe();
 }
 
 bool Member::KeepsUp() const {

@@ -89,7 +89,10 @@ class Member {
   void Persisted(BatchNumber number);
   // A member has told its feature level (replica/feature_poll.h); its link has broken.
   void PeerCan(NodeId peer, store::FeatureLevel level);
-  void PeerLost(NodeId peer) { features_.Forget(peer); }
+  void PeerLost(NodeId peer) {
+    features_.Forget(peer);
+    majority_room_.Forget(peer);
+  }
   void PeerUnreachable(NodeId peer) { core_.PeerUnreachable(peer); }
   // A peer is at a long command. If it leads, it says up to which entry of its term the log is
   // committed. So all replicas execute the same long command at the same time.

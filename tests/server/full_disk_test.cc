@@ -114,6 +114,8 @@ TEST_F(FullDisk, TransactionsAndScriptsThatOnlyReadNeedNoFreeByte) {
     EXPECT_EQ(client.Patiently(read), "$1\r\nv\r\n");
     EXPECT_TRUE(
         client.Patiently("EVAL \"return redis.call('del', 'k')\" 0").starts_with("-MISCONF"));
+    EXPECT_EQ(client.Patiently("WATCH k\nUNWATCH"), "+OK\r\n+OK\r\n");
+    EXPECT_EQ(client.Patiently("XREAD BLOCK 20 STREAMS s $"), "*-1\r\n");
     EXPECT_TRUE(client.Patiently("LPUSH list job").starts_with("-MISCONF"));
   }
 }

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/rng.h"
+#include "server/node/capacity/room.h"
 #include "tests/base/environment.h"
 #include "tests/server/filling_shard.h"
 
@@ -360,6 +361,37 @@ TEST_F(SmallFollowers, GetNoValueThatFitsOnlyOnTheLeader) {
     EXPECT_TRUE(reply.starts_with(kNoSpace)) << reply;
   }
   EXPECT_EQ(shard_.Ask(leader_, {"SET", "large", Noise(rng_, kMinFree)}), "+OK\r\n");
+}
+
+TEST(LargeValue, WaitsForTheReportsOfANewTerm) {
+  FillingShard shard({kAmpleDisk, kAmpleDisk, kAmpleDisk, kAmpleDisk, kAmpleDisk});
+  const NodeId first = shard.Leader();
+  const NodeId next(first.value() % 5 + 1);
+  for (const NodeId id : shard.Running()) {
+    if (id != first && id != next) shard.LeaveFree(id, 6 * kMinFree);
+  }
+  shard.Run(2 * kSecond);
+  ASSERT_EQ(shard.Ask(first, {"RAFT", "TRANSFER", std::to_string(next.value())}), "+OK\r\n");
+  const std::string reply = shard.Ask(next, {"SET", "large", std::string(7 * kMinFree, 'v')});
+  EXPECT_TRUE(reply.starts_with(kNoSpace)) << reply;
+}
+
+TEST(LargeValue, DoesNotCountOnAVoterThatHasJustDied) {
+  FillingShard shard({kAmpleDisk, kAmpleDisk, kAmpleDisk});
+  const NodeId leader = shard.Leader();
+  const NodeId small(leader.value() % 3 + 1);
+  shard.LeaveFree(small, 6 * kMinFree);
+  shard.Run(2 * kSecond);
+  shard.Stop(NodeId(small.value() % 3 + 1));
+  shard.Run(kSecond / 100);
+  const std::string reply = shard.Ask(leader, {"SET", "large", std::string(7 * kMinFree, 'v')});
+  EXPECT_TRUE(reply.starts_with(kNoSpace)) << reply;
+}
+
+TEST_F(SmallFollowers, GetNoSlotsThatWouldFillThem) {
+  const Room& room = shard_.at(leader_).node().room();
+  EXPECT_EQ(room.ArrivalRefusal(2 * kMinFree), "");
+  EXPECT_EQ(room.ArrivalRefusal(kMinFree * 27 / 10), "has too little free disk space");
 }
 
 TEST_F(SmallFollowers, GetOnlyThoseValuesOfABurstThatFit) {

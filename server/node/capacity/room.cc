@@ -324,7 +324,7 @@ uint64_t Room::EvictableBytes() const {
 std::string_view Room::ArrivalRefusal(uint64_t bytes) const {
   const replica::DiskRoom& disk = around_.member().disk_room();
   if (RefusesData() || disk.free().value_or(store::kNoLimit) < disk.reserved() + 2 * bytes ||
-      around_.member().majority_room().hoped_bytes() < 2 * bytes) {
+      around_.member().majority_room().hoped_bytes() < disk.EntryBytesOfReserve() + 2 * bytes) {
     return "has too little free disk space";
   }
   const uint64_t most = Limit();
@@ -399,14 +399,16 @@ void Room::TellShortOfMemory() {
 
 // ---- disk ---------------------------------------------------------------------------------------
 
+bool Room::ExceedsDisks(uint64_t bytes) const {
+  const replica::Member& member = around_.member();
+  return member.disk_room().IsLargeWrite(bytes) &&
+         (member.disk_room().IsTooSmallFor(bytes) || bytes > member.majority_room().hoped_bytes());
+}
+
 const char* Room::DiskRefusal(const store::CommandRow& row, store::Argv argv,
                               uint64_t bytes) const {
-  const replica::Member& member = around_.member();
   const replica::Space space = DiskSpace();
-  const bool is_too_large =
-      member.disk_room().IsLargeWrite(bytes) &&
-      (member.disk_room().IsTooSmallFor(bytes) || bytes > member.majority_room().hoped_bytes());
-  const bool refuses = space == replica::Space::kNone || is_too_large ||
+  const bool refuses = space == replica::Space::kNone || ExceedsDisks(bytes) ||
                        (space == replica::Space::kForDeletions && store::MayAddData(row, argv));
   return refuses ? "MISCONF Errors writing to the AOF file: No space left on device" : nullptr;
 }
@@ -415,8 +417,9 @@ const char* Room::DiskRefusal(const store::CommandRow& row, store::Argv argv,
 bool Room::MustWaitForDisks(uint64_t bytes) const {
   const replica::Member& member = around_.member();
   const uint64_t in_flight = entries_.GrowthInFlight();
-  return bytes + in_flight > member.majority_room().bytes() &&
-         (in_flight != 0 || member.disk_room().IsLargeWrite(bytes));
+  if (member.disk_room().IsLargeWrite(bytes))
+    return bytes + in_flight > member.majority_room().certain_bytes();
+  return in_flight != 0 && bytes + in_flight > member.majority_room().bytes();
 }
 
 replica::Space Room::DiskSpace() const {

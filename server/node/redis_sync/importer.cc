@@ -90,6 +90,8 @@ void Importer::ProposePieces(const store::ImportState& state) {
     store::ImportPiece& piece = *reading.next;
     if (room_.lacks_memory() && !piece.steps.empty())
       piece = {Kind::kFailure, "the data do not fit into the leader's memory"};
+    if (room_.ExceedsDisks(piece.steps.size()) || room_.MustWaitForDisks(piece.steps.size()))
+      return;
     const bool known = piece.kind == Kind::kLinkLost && piece.text == state.trouble &&
                        reading.number == state.pieces;
     if (!known) {
