@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "server/config/limits.h"
+#include "server/node/push/notifications.h"
 #include "server/node/session/sessions.h"
 #include "server/node/session/statistics.h"
 
@@ -90,6 +91,7 @@ void Connection::Receive(ReadBuffer& buffer, bool ended, bool urgent) {
       session_->parser.AnnouncedBytes() <= kSmallBufferBytes && node_.sessions().memory().IsShort();
   const size_t most =
       std::min(session_->parser.WantedBytes(), is_sparing ? kSmallBufferBytes : ReadBuffer::kBytes);
+  if (buffers_) buffers_->WillReceive();
   received_ = tls_ != nullptr ? tls_->Receive(most, session_->input)
                               : buffer.Append(socket_, most, session_->input);
   const ssize_t read = tls_ != nullptr ? tls_->last_read() : received_;
@@ -150,7 +152,9 @@ void Connection::Broken() {
 }
 
 void Connection::WillSend(size_t bytes) {
-  if (buffers_) buffers_->WillSend(bytes, GetsPushes(*session_));
+  const bool is_pushed = GetsPushes(*session_) || session_->tracking != nullptr ||
+                         node_.notifications().monitors().Has(*session_);
+  if (buffers_) buffers_->WillSend(bytes, is_pushed);
 }
 
 void Connection::Transmit() {

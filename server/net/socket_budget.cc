@@ -10,36 +10,44 @@ namespace {
 // Below this round trip, a plain buffer carries more than 100 MB a second.
 constexpr Micros kDistantUs = 1'000;
 constexpr uint64_t kMostDistantReserve = uint64_t{128} << 20;
+// The offered window may grow by so much between a read and the check after it. A buffer below
+// that window would drop packets.
+constexpr size_t kWindowStepBytes = size_t{1} << 20;
 constexpr Micros kReviewEveryUs = 1'000'000;
 
 }  // namespace
 
-// A distant client takes two thirds of the rest, so that the next one gets a large buffer too.
-size_t SocketBudget::Allowance(size_t size, bool is_distant) const {
-  const uint64_t others = used() - (size - kPlainSocketBytes);
-  const uint64_t most = is_distant ? limit_ : limit_ - std::min(limit_ / 2, kMostDistantReserve);
-  const uint64_t rest = most - std::min(most, others);
-  return kPlainSocketBytes + (is_distant ? rest / 3 * 2 : rest);
+uint64_t SocketPool::Rest(uint64_t most, size_t size) const {
+  return most - std::min(most, used() - (size - kPlainSocketBytes));
 }
 
-void SocketBudget::Resize(size_t& size, size_t to) {
+void SocketPool::SetLimit(uint64_t bytes) { limit_ = std::max(bytes, kLeastBytes); }
+
+void SocketPool::Resize(size_t& size, size_t to) {
+  to = std::max(to, kPlainSocketBytes);
   used_.fetch_add(to - std::exchange(size, to), std::memory_order_relaxed);
 }
 
 // A client whose buffer shrinks may have to repeat some packets, so idle ones go first, and busy
 // ones only when the node's memory has become much less.
 void SocketBudget::Tend(Micros now, uint64_t available) {
-  limit_ = std::max(available / 8, kLeastBytes);
+  input_.SetLimit(available / 8);
+  output_.SetLimit(available / 2);
   if (now < review_at_) return;
   review_at_ = now + kReviewEveryUs;
-  const uint64_t goal = is_wanted_.exchange(false) ? limit_ / 2 : limit_;
+  const uint64_t goal = is_wanted_.exchange(false) ? input_.limit() / 2 : input_.limit();
   for (SocketShare* const share : shares_) {
-    if (std::exchange(share->moved_, 0) < kPlainSocketBytes && used() > goal) share->Shrink();
+    if (!share->IsBusy() && input_.used() > goal) share->ShrinkReceiveBuffer();
   }
   limited_ = 0;
   for (SocketShare* const share : shares_) {
-    if (used() > limit_ + limit_ / 4) share->Shrink();
-    if (share->wanted_bytes_ != 0 || share->limits_output_) ++limited_;
+    if (input_.used() > input_.limit() + input_.limit() / 4) share->ShrinkReceiveBuffer();
+    const bool has_output = share->limits_output_ || share->output_bytes_ > kPlainSocketBytes;
+    const size_t queued = has_output ? options_.QueuedOutputBytes(share->socket_) : 0;
+    output_.Resize(share->output_bytes_, std::min(queued, share->output_bytes_));
+    if ((share->wanted_bytes_ != 0 && share->IsBusy()) || (share->limits_output_ && queued != 0))
+      ++limited_;
+    share->received_ = 0;
   }
 }
 
@@ -48,58 +56,63 @@ SocketShare::SocketShare(SocketBudget& budget, int socket) : budget_(budget), so
 }
 
 SocketShare::~SocketShare() {
-  budget_.Resize(receive_bytes_, kPlainSocketBytes);
-  budget_.Resize(send_bytes_, kPlainSocketBytes);
+  budget_.input_.Resize(receive_bytes_, 0);
+  budget_.output_.Resize(output_bytes_, 0);
   budget_.shares_.erase(this);
 }
 
-bool SocketShare::IsDistant() {
+// A distant client takes two thirds of the rest, so that the next one gets a large buffer too.
+size_t SocketShare::Allowance(size_t wanted) {
+  const SocketPool& pool = budget_.input_;
+  const uint64_t reserve = std::min(pool.limit() / 2, kMostDistantReserve);
+  const size_t size = kPlainSocketBytes + pool.Rest(pool.limit() - reserve, receive_bytes_);
+  if (size >= wanted) return size;
   if (!is_distant_) is_distant_ = budget_.options_.RoundTrip(socket_) >= kDistantUs;
-  return *is_distant_;
+  if (!*is_distant_) return size;
+  return std::max(size, kPlainSocketBytes + pool.Rest(pool.limit(), receive_bytes_) / 3 * 2);
+}
+
+void SocketShare::WillReceive() {
+  const size_t next = receive_bytes_ + kWindowStepBytes;
+  if (wanted_bytes_ != 0 || Allowance(next) >= next) return;
+  budget_.options_.ResizeReceiveBuffer(socket_, receive_bytes_, /*may_grow=*/false);
+  wanted_bytes_ = receive_bytes_ + next;
 }
 
 void SocketShare::CheckReceiveBuffer() {
-  moved_ += std::exchange(unchecked_in_, 0);
+  received_ += std::exchange(unchecked_in_, 0);
   const bool is_tuned = wanted_bytes_ == 0;
+  if (!is_tuned && !IsBusy()) return;
   const size_t wanted = is_tuned ? budget_.options_.ReceiveBufferBytes(socket_) : wanted_bytes_;
-  if (wanted <= receive_bytes_) return;
-  size_t size = budget_.Allowance(receive_bytes_, /*is_distant=*/false);
-  if (size < wanted && IsDistant()) {
-    size = std::max(size, budget_.Allowance(receive_bytes_, /*is_distant=*/true));
-    if (size < wanted) budget_.is_wanted_.store(true, std::memory_order_relaxed);
-  }
-  size = std::clamp(size, receive_bytes_, wanted);
+  // The kernel may have made the buffer smaller than it was asked to.
+  if (wanted <= receive_bytes_) return budget_.input_.Resize(receive_bytes_, wanted);
+  const size_t size = std::clamp(Allowance(wanted), receive_bytes_, wanted);
   const bool fits = size == wanted;
+  if (!fits && is_distant_.value_or(false))
+    budget_.is_wanted_.store(true, std::memory_order_relaxed);
   if (!is_tuned && !fits && size < receive_bytes_ + receive_bytes_ / 4) return;  // not worth it
   if (!is_tuned || !fits) budget_.options_.ResizeReceiveBuffer(socket_, size, fits);
   wanted_bytes_ = fits ? 0 : wanted;
-  budget_.Resize(receive_bytes_, size);
+  budget_.input_.Resize(receive_bytes_, size);
+}
+
+void SocketShare::ShrinkReceiveBuffer() {
+  if (receive_bytes_ == kPlainSocketBytes) return;
+  wanted_bytes_ = std::max(wanted_bytes_, receive_bytes_);
+  budget_.options_.ResizeReceiveBuffer(socket_, kPlainSocketBytes, /*may_grow=*/false);
+  budget_.input_.Resize(receive_bytes_, 0);
 }
 
 // The limit does not slow down a distant client, so that needs no reserve.
-void SocketShare::CheckSendBuffer(bool is_pushed) {
-  moved_ += std::exchange(unchecked_out_, 0);
-  const size_t size = is_pushed ? 0 : budget_.options_.SendBufferBytes(socket_);
-  const bool fits = size <= std::max(send_bytes_, budget_.Allowance(send_bytes_, false));
-  budget_.Resize(send_bytes_, fits ? std::max(size, kPlainSocketBytes) : kPlainSocketBytes);
-  LimitOutput(!fits);
-}
-
-void SocketShare::LimitOutput(bool is_limited) {
-  if (std::exchange(limits_output_, is_limited) != is_limited)
-    budget_.options_.LimitUnsentBytes(socket_, is_limited ? kLimitedUnsentBytes : 0);
-}
-
-void SocketShare::Shrink() {
-  if (receive_bytes_ > kPlainSocketBytes) {
-    wanted_bytes_ = std::max(wanted_bytes_, receive_bytes_);
-    budget_.options_.ResizeReceiveBuffer(socket_, kPlainSocketBytes, /*may_grow=*/false);
-    budget_.Resize(receive_bytes_, kPlainSocketBytes);
-  }
-  if (send_bytes_ > kPlainSocketBytes) {
-    budget_.Resize(send_bytes_, kPlainSocketBytes);
-    LimitOutput(true);
-  }
+void SocketShare::CheckOutput(size_t bytes, bool is_pushed) {
+  unchecked_out_ = 0;
+  SocketPool& pool = budget_.output_;
+  const size_t queued = is_pushed ? 0 : budget_.options_.QueuedOutputBytes(socket_);
+  const size_t wanted = is_pushed ? 0 : queued + bytes;
+  const bool fits = wanted <= kPlainSocketBytes + pool.Rest(pool.limit(), output_bytes_);
+  pool.Resize(output_bytes_, fits ? wanted : queued);
+  if (std::exchange(limits_output_, !fits) == fits)
+    budget_.options_.LimitUnsentBytes(socket_, fits ? 0 : kLimitedUnsentBytes);
 }
 
 }  // namespace kvorum::server

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/net/socket_options.h"
 
+#include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 #include <algorithm>
@@ -39,8 +41,9 @@ class LinuxSocketOptions final : public SocketOptions {
   [[nodiscard]] size_t ReceiveBufferBytes(int socket) const override {
     return SocketOption(socket, SO_RCVBUF);
   }
-  [[nodiscard]] size_t SendBufferBytes(int socket) const override {
-    return SocketOption(socket, SO_SNDBUF);
+  [[nodiscard]] size_t QueuedOutputBytes(int socket) const override {
+    int bytes = 0;
+    return ::ioctl(socket, SIOCOUTQ, &bytes) == 0 ? std::max(bytes, 0) : 0;
   }
 
   [[nodiscard]] Micros RoundTrip(int socket) const override {

@@ -15,7 +15,8 @@ class SocketOptions {
  public:
   virtual ~SocketOptions() = default;
   [[nodiscard]] virtual size_t ReceiveBufferBytes(int socket) const = 0;
-  [[nodiscard]] virtual size_t SendBufferBytes(int socket) const = 0;
+  // The output that the client has not acknowledged.
+  [[nodiscard]] virtual size_t QueuedOutputBytes(int socket) const = 0;
   // The shortest one that the kernel has seen recently.
   [[nodiscard]] virtual Micros RoundTrip(int socket) const = 0;
   // `may_grow`: the kernel's tuning goes on from that size.

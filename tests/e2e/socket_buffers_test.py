@@ -13,8 +13,7 @@ from kvorum_cluster import PATIENCE_S, Cluster, wait_until
 MIB = 1 << 20
 MEMORY = 300 * MIB
 CLIENTS = 60
-# A plain buffer for each client, and the budget.
-MOST_BYTES = CLIENTS * MIB // 4 + MEMORY // 8
+PLAIN_BYTES = CLIENTS * MIB // 4
 VALUE = bytes(2 * MIB)
 UNSENT, RECEIVED = 0, 1
 
@@ -64,17 +63,18 @@ class SocketBuffers(unittest.TestCase):
         with ThreadPoolExecutor(CLIENTS) as threads:
             try:
                 replies = [threads.submit(client, "SET", "key", VALUE) for client in self.clients]
-                self.assertLess(self.most_queued(RECEIVED), MOST_BYTES)
+                self.assertLess(self.most_queued(RECEIVED), PLAIN_BYTES + MEMORY // 8)
             finally:
                 self.cluster.resume(1)
         self.assertEqual({reply.result() for reply in replies}, {"OK"})
-        wait_until(self.limited, "the metric")
 
     def test_replies_that_nobody_reads_yet(self):
         self.clients[0]("SET", "key", VALUE)
+        self.clients += [self.enterContext(self.cluster.client(1, timeout=PATIENCE_S)) for _ in range(CLIENTS)]
         for client in self.clients:
             client.send(["GET", "key"])
-        self.assertLess(self.most_queued(UNSENT), MOST_BYTES)
+        self.assertLess(self.most_queued(UNSENT), 2 * PLAIN_BYTES + MEMORY // 2)
+        wait_until(self.limited, "the metric")
         for client in self.clients:
             self.assertEqual(client.read(), VALUE)
 

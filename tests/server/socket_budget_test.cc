@@ -19,25 +19,20 @@ namespace {
 class GreedyKernel final : public SocketOptions {
  public:
   static constexpr size_t kMostReceiveBytes = size_t{6} << 20;
-  static constexpr size_t kSendBytes = size_t{4} << 20;
   struct Socket {
     Micros round_trip = 50;
     size_t receive_bytes = size_t{128} << 10;
     bool may_grow = true;
-    size_t send_bytes = size_t{64} << 10;
+    size_t queued = 0;
     size_t most_unsent = 0;
     int changes = 0;
-
-    [[nodiscard]] size_t SendCapacity() const {
-      return most_unsent == 0 ? send_bytes : most_unsent;
-    }
   };
 
   [[nodiscard]] size_t ReceiveBufferBytes(int socket) const override {
     return sockets.at(socket).receive_bytes;
   }
-  [[nodiscard]] size_t SendBufferBytes(int socket) const override {
-    return sockets.at(socket).send_bytes;
+  [[nodiscard]] size_t QueuedOutputBytes(int socket) const override {
+    return sockets.at(socket).queued;
   }
   [[nodiscard]] Micros RoundTrip(int socket) const override {
     return sockets.at(socket).round_trip;
@@ -60,6 +55,7 @@ class SocketBuffers : public testing::Test {
   static constexpr uint64_t kLittleMemory = uint64_t{200} << 20;
   static constexpr uint64_t kAmpleMemory = uint64_t{20} << 30;
   static constexpr Micros kFarUs = 40'000;
+  static constexpr size_t kReplyBytes = size_t{1} << 20;
 
   int Open(Micros round_trip = 50) {
     kernel_.sockets[++last_].round_trip = round_trip;
@@ -72,22 +68,23 @@ class SocketBuffers : public testing::Test {
   }
   void Upload(int socket, int reads = 10) {
     for (GreedyKernel::Socket& state = kernel_.sockets.at(socket); reads > 0; --reads) {
+      shares_.at(socket)->WillReceive();
       if (state.may_grow)
         state.receive_bytes = std::min(2 * state.receive_bytes, GreedyKernel::kMostReceiveBytes);
       shares_.at(socket)->Received(size_t{256} << 10);
     }
   }
   void Download(int socket, bool is_pushed = false) {
-    kernel_.sockets.at(socket).send_bytes = GreedyKernel::kSendBytes;
-    shares_.at(socket)->WillSend(size_t{3} << 20, is_pushed);
+    shares_.at(socket)->WillSend(kReplyBytes, is_pushed);
+    GreedyKernel::Socket& state = kernel_.sockets.at(socket);
+    state.queued = state.most_unsent == 0 ? state.queued + kReplyBytes
+                                          : std::max(state.queued, state.most_unsent);
   }
   void PassSecond(uint64_t available) { budget_.Tend(now_ += 1'000'000, available); }
-  [[nodiscard]] uint64_t BytesAbovePlain() const {
+  [[nodiscard]] uint64_t AbovePlain(size_t GreedyKernel::Socket::* size) const {
     uint64_t bytes = 0;
-    for (const auto& [socket, state] : kernel_.sockets) {
-      for (const size_t size : {state.receive_bytes, state.SendCapacity()})
-        bytes += size - std::min(size, kPlainSocketBytes);
-    }
+    for (const auto& [socket, state] : kernel_.sockets)
+      bytes += state.*size - std::min(state.*size, kPlainSocketBytes);
     return bytes;
   }
 
@@ -137,13 +134,25 @@ TEST_F(SocketBuffers, IdleClientsYieldToADistantLoaderAndGetTheirBuffersBack) {
   }
 }
 
-TEST_F(SocketBuffers, SubscribersKeepTheirSendBuffers) {
+TEST_F(SocketBuffers, ABufferWithoutRoomIsFixedBeforeItCanGrow) {
   PassSecond(kLittleMemory);
-  for (int client = 0; client < 100; ++client) Download(Open());
-  ASSERT_EQ(kernel_.sockets[last_].most_unsent, kLimitedUnsentBytes);
-  for (const auto& [socket, state] : kernel_.sockets) Download(socket, /*is_pushed=*/true);
-  PassSecond(0);
-  for (const auto& [socket, state] : kernel_.sockets) EXPECT_EQ(state.most_unsent, 0);
+  for (int client = 0; client < 20; ++client) Upload(Open());
+  shares_[Open()]->WillReceive();
+  EXPECT_FALSE(kernel_.sockets[last_].may_grow);
+  EXPECT_EQ(kernel_.sockets[last_].receive_bytes, kPlainSocketBytes);
+}
+
+TEST_F(SocketBuffers, UnreadRepliesTakeHalfOfTheMemoryAndSubscribersHaveNoLimit) {
+  PassSecond(kLittleMemory);
+  for (int client = 0; client < 200; ++client) Download(Open());
+  EXPECT_EQ(kernel_.sockets[100].most_unsent, 0);
+  EXPECT_EQ(kernel_.sockets[199].most_unsent, kLimitedUnsentBytes);
+  Download(200, /*is_pushed=*/true);
+  EXPECT_EQ(kernel_.sockets[200].most_unsent, 0);
+  kernel_.sockets[1].queued = kernel_.sockets[2].queued = 0;
+  PassSecond(kLittleMemory);
+  Download(199);
+  EXPECT_EQ(kernel_.sockets[199].most_unsent, 0);
 }
 
 TEST_F(SocketBuffers, DrawnClientsStayWithinTheBudget) {
@@ -158,15 +167,20 @@ TEST_F(SocketBuffers, DrawnClientsStayWithinTheBudget) {
     } else if (rng.OneIn(1, 40)) {
       PassSecond(rng.OneIn(1, 5) ? kAmpleMemory : rng.Below(4 * kLittleMemory));
     } else if (rng.OneIn(1, 3)) {
+      const uint64_t before = budget_.output().used();
       Download(socket);
+      ASSERT_LE(budget_.output().used(), std::max(before, budget_.output().limit()));
+      if (rng.OneIn(1, 4)) kernel_.sockets[socket].queued = 0;
     } else {
       Upload(socket, static_cast<int>(1 + rng.Below(4)));
     }
-    ASSERT_EQ(BytesAbovePlain(), budget_.used()) << "step " << step;
-    ASSERT_LE(budget_.used(), budget_.limit() + budget_.limit() / 4) << "step " << step;
+    const SocketPool& input = budget_.input();
+    ASSERT_EQ(AbovePlain(&GreedyKernel::Socket::receive_bytes), input.used()) << "step " << step;
+    ASSERT_LE(input.used(), input.limit() + input.limit() / 4) << "step " << step;
+    ASSERT_LE(AbovePlain(&GreedyKernel::Socket::queued), budget_.output().used());
   }
   shares_.clear();
-  EXPECT_EQ(budget_.used(), 0);
+  EXPECT_EQ(budget_.input().used() + budget_.output().used(), 0);
 }
 
 TEST(KernelSockets, AReceiveBufferShrinksAndGrowsAgain) {
