@@ -22,7 +22,10 @@ namespace {
 using Certificate = Owned<X509, X509_free>;
 
 // Named here, because a system's openssl.cnf may prefer P-384, which costs eight times as much.
-constexpr const char* kGroups = "X25519:P-256:P-384:P-521";
+// The first list that OpenSSL accepts applies: the post-quantum group needs 3.5, and FIPS mode may
+// lack X25519. A client sends a key share for each group with a star.
+constexpr const char* kGroupLists[] = {"*X25519MLKEM768:*X25519:P-256:P-384:P-521",
+                                       "X25519:P-256:P-384:P-521", "P-256:P-384:P-521"};
 constexpr const char* kCiphers = "ECDHE+AESGCM:ECDHE+CHACHA20";
 
 Status Wrong(const std::string& what, const std::string& why) {
@@ -174,7 +177,12 @@ Status UseOptions(SSL_CTX* context, const TlsSettings& settings) {
   SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION);
   // A quiet client costs a third of the memory then. Keeping the buffers is not measurably faster.
   SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS);
-  if (SSL_CTX_set1_groups_list(context, kGroups) != 1) return Wrong(kGroups, TakeOpensslError());
+  if (std::ranges::none_of(kGroupLists, [context](const char* groups) {
+        ERR_clear_error();
+        return SSL_CTX_set1_groups_list(context, groups) == 1;
+      })) {
+    return Wrong("key exchange groups", TakeOpensslError());
+  }
   if (SSL_CTX_set_cipher_list(
           context, settings.ciphers.empty() ? kCiphers : settings.ciphers.c_str()) != 1) {
     return Wrong("tls-ciphers", TakeOpensslError());
