@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/tls/issuer.h"
 
+#include <arpa/inet.h>
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
 #include <algorithm>
+#include <array>
 #include <map>
 #include <vector>
 
@@ -92,7 +94,35 @@ bool FillAndSign(X509* made, EVP_PKEY* key, const CertificateOrder& order) {
         X509V3_EXT_conf_nid(nullptr, &context, id, value.c_str()));
     ok = ok && extension != nullptr && X509_add_ext(made, extension.get(), -1) == 1;
   }
-  return ok && X509_sign(made, order.issuer != nullptr ? order.issuer_key : key, EVP_sha256()) > 0;
+  EVP_PKEY* const signer = order.issuer != nullptr ? order.issuer_key : key;
+  const bool has_own_digest =
+      EVP_PKEY_is_a(signer, "ED25519") == 1 || EVP_PKEY_is_a(signer, "ED448") == 1;
+  return ok && X509_sign(made, signer, has_own_digest ? nullptr : EVP_sha256()) > 0;
+}
+
+using OwnedNames = Owned<GENERAL_NAMES, GENERAL_NAMES_free>;
+
+OwnedNames AlternativeNamesOf(const X509* certificate) {
+  return OwnedNames(static_cast<GENERAL_NAMES*>(
+      X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr)));
+}
+
+bool AddHost(X509* certificate, const std::string& host) {
+  const Owned<ASN1_OCTET_STRING, ASN1_OCTET_STRING_free> ip(a2i_IPADDRESS(host.c_str()));
+  OwnedNames names = AlternativeNamesOf(certificate);
+  if (names == nullptr) names.reset(GENERAL_NAMES_new());
+  GENERAL_NAME* const name = a2i_GENERAL_NAME(nullptr, nullptr, nullptr,
+                                              ip != nullptr ? GEN_IPADD : GEN_DNS, host.c_str(), 0);
+  if (name == nullptr) return false;
+  bool is_new = true;
+  for (int i = 0; i < sk_GENERAL_NAME_num(names.get()); ++i)
+    is_new &= GENERAL_NAME_cmp(sk_GENERAL_NAME_value(names.get(), i), name) != 0;
+  if (!is_new || sk_GENERAL_NAME_push(names.get(), name) == 0) {
+    GENERAL_NAME_free(name);
+    return !is_new;
+  }
+  return X509_add1_ext_i2d(certificate, NID_subject_alt_name, names.get(), 0, X509V3_ADD_REPLACE) ==
+         1;
 }
 
 Result<PemPair> CreatePair(const CertificateOrder& order) {
@@ -152,7 +182,8 @@ Result<PemPair> IssueCertificate(const PemPair& ca, const std::string& common_na
   return pair;
 }
 
-Result<std::string> RenewCertificate(const PemPair& ca, const std::string& certificate) {
+Result<std::string> RenewCertificate(const PemPair& ca, const std::string& certificate,
+                                     const std::string& further_host) {
   const Result<Signer> signer = SignerOf(ca);
   if (!signer.ok()) return signer.status();
   const std::vector<OwnedX509> chain = ReadBundle(certificate);
@@ -163,7 +194,8 @@ Result<std::string> RenewCertificate(const PemPair& ca, const std::string& certi
   X509* const own = chain[0].get();
   X509_EXTENSION_free(
       X509_delete_ext(own, X509_get_ext_by_NID(own, NID_authority_key_identifier, -1)));
-  if (!FillAndSign(own, nullptr,
+  if ((!further_host.empty() && !AddHost(own, further_host)) ||
+      !FillAndSign(own, nullptr,
                    {.days = kCertificateDays,
                     .extensions = {{NID_authority_key_identifier, "keyid"}},
                     .issuer = signer.value().certificate.get(),
@@ -172,7 +204,30 @@ Result<std::string> RenewCertificate(const PemPair& ca, const std::string& certi
   return PemOf(own) + signer.value().Chain();
 }
 
+std::vector<std::string> HostsOf(const std::string& certificate) {
+  const std::vector<OwnedX509> chain = ReadBundle(certificate);
+  const OwnedNames names = chain.empty() ? nullptr : AlternativeNamesOf(chain[0].get());
+  std::vector<std::string> hosts;
+  for (int i = 0; i < sk_GENERAL_NAME_num(names.get()); ++i) {
+    const GENERAL_NAME* const name = sk_GENERAL_NAME_value(names.get(), i);
+    if (name->type != GEN_DNS && name->type != GEN_IPADD) continue;
+    const ASN1_STRING* const value = name->type == GEN_DNS ? name->d.dNSName : name->d.iPAddress;
+    const std::string bytes(reinterpret_cast<const char*>(ASN1_STRING_get0_data(value)),
+                            static_cast<size_t>(ASN1_STRING_length(value)));
+    std::array<char, INET6_ADDRSTRLEN> text{};
+    if (name->type == GEN_DNS) {
+      hosts.push_back(bytes);
+    } else if ((bytes.size() == 4 || bytes.size() == 16) &&
+               ::inet_ntop(bytes.size() == 4 ? AF_INET : AF_INET6, bytes.data(), text.data(),
+                           text.size()) != nullptr) {
+      hosts.emplace_back(text.data());
+    }
+  }
+  return hosts;
+}
+
 std::string OnlyCertificates(const std::string& pem) {
+  if (pem.find("PRIVATE KEY") == std::string::npos) return pem;
   std::string certificates;
   for (const OwnedX509& one : ReadBundle(pem)) certificates += PemOf(one.get());
   return certificates;

@@ -8,6 +8,7 @@
 
 #include <span>
 #include <string>
+#include <vector>
 
 #include "base/status.h"
 
@@ -28,9 +29,13 @@ Result<PemPair> CreateSelfSigned(const std::string& common_name);
 Result<PemPair> IssueCertificate(const PemPair& ca, const std::string& common_name,
                                  std::span<const std::string> hosts);
 // The same names and key, with a new lifetime. A CA of the bundle must have signed `certificate`.
-Result<std::string> RenewCertificate(const PemPair& ca, const std::string& certificate);
+Result<std::string> RenewCertificate(const PemPair& ca, const std::string& certificate,
+                                     const std::string& further_host = "");
 // Whether the key of `ca` has signed `certificate`, and can sign more.
 [[nodiscard]] bool HasSigned(const PemPair& ca, const std::string& certificate);
+
+// The DNS names and IP addresses for which the certificate is valid.
+[[nodiscard]] std::vector<std::string> HostsOf(const std::string& certificate);
 
 // Without any private key that the text has too.
 [[nodiscard]] std::string OnlyCertificates(const std::string& pem);

@@ -14,8 +14,6 @@
 namespace kvorum::server {
 
 // For nodes with the usual ports.
-[[nodiscard]] std::string HaproxyFile(const std::string& bind, std::span<const NodeAddress> nodes,
-                                      bool proxy_protocol);
 [[nodiscard]] std::string PrometheusTargetsFile(std::span<const NodeAddress> nodes);
 
 // Empty: the file is missing, or lists none.
@@ -24,5 +22,8 @@ namespace kvorum::server {
 // Writes the job's present members into the files of --files, without those of the shard `retired`.
 // For a file that somebody has edited, it prints the lines instead.
 void UpdateAddressFiles(ClusterJob& job, const std::string& retired = "");
+// Prints which settings of the nodes do not fit the directory's haproxy.cfg.
+void WarnOfBalancer(const std::filesystem::path& dir, ClusterClient& cluster,
+                    const ClusterStatus& shards);
 
 }  // namespace kvorum::server

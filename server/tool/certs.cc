@@ -24,7 +24,7 @@ Result<PemPair> ReadCa(const std::filesystem::path& dir) {
   const Result<std::string> key =
       certificate.ok() ? disk::ReadWhole(files, dir / "ca.key") : certificate.status();
   if (!key.ok()) return Refusal("this needs the CA of init --tls: " + key.status().message());
-  return PemPair{certificate.value(), key.value()};
+  return PemPair{OnlyCertificates(certificate.value()), key.value()};
 }
 
 // A later node at the same address has the folder with the highest id. Without a certificate, it
@@ -42,7 +42,8 @@ std::filesystem::path NewestFolderOf(const std::filesystem::path& dir, const Nod
 }
 
 // Signs all of them before it replaces the first.
-Status RenewFiles(const PemPair& ca, const std::vector<std::filesystem::path>& paths) {
+Status RenewFiles(const PemPair& ca, const std::vector<std::filesystem::path>& paths,
+                  const std::string& balancer) {
   disk::PosixFiles files("");
   std::map<std::filesystem::path, std::string> renewed;
   for (const std::filesystem::path& path : paths) {
@@ -50,7 +51,8 @@ Status RenewFiles(const PemPair& ca, const std::vector<std::filesystem::path>& p
     if (!old.ok())
       return Refusal("nothing is renewed. Copy each node's certificate into its folder: " +
                      old.status().message());
-    const Result<std::string> made = RenewCertificate(ca, old.value());
+    const Result<std::string> made =
+        RenewCertificate(ca, old.value(), path.filename() == "node.crt" ? balancer : "");
     if (!made.ok())
       return Refusal("nothing is renewed. " + path.string() + ": " + made.status().message());
     renewed[path] = made.value();
@@ -72,6 +74,12 @@ Status RenewCertificates(const ToolArguments& arguments) {
   if (!ca.ok()) return ca.status();
   const std::vector<NodeAddress> nodes = NodesInEnvFile(dir);
   if (nodes.empty()) return Refusal((dir / "env").string() + " lists no nodes");
+  std::string balancer;
+  if (arguments.Has("--balancer")) {
+    const Result<NodeAddress> address = ParseHost(arguments.Option("--balancer"));
+    if (!address.ok()) return address.status();
+    balancer = address.value().host;
+  }
   std::vector<std::filesystem::path> paths;
   std::error_code ignored;
   for (const auto& entry : std::filesystem::directory_iterator(dir, ignored)) {
@@ -87,7 +95,7 @@ Status RenewCertificates(const ToolArguments& arguments) {
     commands += HowToCopy(node, paths.back()) + "  ssh -t " + node.host +
                 " sudo install -m 640 -g kvorum node.crt /etc/kvorum/\n";
   }
-  if (Status status = RenewFiles(ca.value(), paths); !status.ok()) return status;
+  if (Status status = RenewFiles(ca.value(), paths, balancer); !status.ok()) return status;
   for (const auto& entry : std::filesystem::directory_iterator(dir, ignored)) {
     const std::filesystem::path path = entry.path() / "node.crt";
     if (std::filesystem::exists(path, ignored) && std::ranges::count(paths, path) == 0)

@@ -54,7 +54,7 @@ Exit codes: 0 success; 1 error, corrupt data or unhealthy; 2 usage; 4 out of mem
 
 constexpr ToolCommand kToolCommands[] = {
     {.command = "status",
-     .forms = {{{ShowStatus, kCluster, 1, "--json "}}},
+     .forms = {{{ShowStatus, kCluster, 1, "--json --files= "}}},
      .summary = "Show a cluster's nodes, with role, lag and version.",
      .synopsis = "       kvorum-tool status [host:port] [--json]\n",
      .details =
@@ -64,6 +64,7 @@ differ from those of other shards. It is also 1 if a node does not answer within
 3 seconds, lags by more than 10,000 entries, or reports a problem of its own, such
 as no leader, a full disk, full memory or a certificate that expires soon.
 Standard error gets the failures that each shard tolerates, and its last backup.
+With --files DIR, it also names settings that do not fit DIR/haproxy.cfg.
     --json  print one JSON object instead of the table
 )"},
     {.command = "init",
@@ -86,14 +87,15 @@ With host:port, it uses that port and the next three. Nothing is overwritten.
                      HAProxy then tells the nodes each client's address
 )"},
     {.command = "certs",
-     .forms = {{{RenewCertificates, kRawFiles, 1, "", "renew"},
+     .forms = {{{RenewCertificates, kRawFiles, 1, "--balancer= ", "renew"},
                 {IssueClientCertificate, kRawFiles, 2, "", "client"}}},
      .summary = "Renew the certificates of init, or issue one for a client.",
-     .synopsis = R"(       kvorum-tool certs renew <directory of init>
+     .synopsis = R"(       kvorum-tool certs renew <directory of init> [--balancer HOST]
        kvorum-tool certs client <directory of init> <name>
 )",
      .details = R"(renew signs the certificates of the nodes and clients again, for five years, and
-prints how to install them. Their names and keys stay.
+prints how to install them. Their names and keys stay. --balancer adds the name of a
+load balancer to the nodes' certificates.
 client writes a key and a certificate with this common name into NAME.client.
 )"},
     {.command = "reset",

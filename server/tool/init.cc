@@ -15,6 +15,7 @@
 #include "server/tool/address_files.h"
 #include "server/tool/cluster_job.h"
 #include "server/tool/commands.h"
+#include "server/tool/haproxy_file.h"
 #include "server/tool/node_files.h"
 #include "store/keyspace/group_state.h"
 #include "store/users/user.h"

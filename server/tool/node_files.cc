@@ -111,7 +111,9 @@ std::string ConfigurationOf(const NodeAddress& node, const NodeSettings& setting
   add("\nbind", bind);
   if (tls) add("port", "0");
   add(kind + "port", std::to_string(node.port));
-  add(kind + "proxy-port", std::to_string(ProxyPortOf(node)));
+  // The load balancer reaches all nodes in the same way.
+  const bool has_plain_proxy = IsOn(settings, "proxy-port") && !IsOn(settings, "tls-proxy-port");
+  add(has_plain_proxy ? "proxy-port" : kind + "proxy-port", std::to_string(ProxyPortOf(node)));
   add_path("requirepass-file", etc / "password");
   if (IsOn(settings, "tls-cert-file")) {
     add_path("tls-cert-file", etc / "node.crt");
@@ -192,6 +194,7 @@ Result<FileSet> ReadClusterFiles(const std::filesystem::path& dir) {
       return content.status();
     }
   }
+  if (set.contains("ca.crt")) set.at("ca.crt") = OnlyCertificates(set.at("ca.crt"));
   for (const char* const name : {"balancer", "audit-level", "first-settings", "extra.conf"}) {
     if (!set.contains(name)) continue;
     Result<std::string> text = PlainText(set.at(name), dir / name);
@@ -231,8 +234,10 @@ Result<FileSet> MakeNodeFiles(const FileSet& cluster, const NodeSettings& settin
   files["ca.crt"] = cluster.at("ca.crt");
   if (!cluster.contains("ca.key")) return files;
   std::vector<std::string> hosts{node.host};
-  if (const std::string balancer = optional("balancer"); !balancer.empty())
-    hosts.push_back(balancer.substr(0, balancer.find('\n')));
+  std::istringstream balancers(optional("balancer"));
+  for (std::string host; balancers >> host;) {
+    if (std::ranges::count(hosts, host) == 0) hosts.push_back(host);
+  }
   const Result<PemPair> pair =
       IssueCertificate({cluster.at("ca.crt"), cluster.at("ca.key")}, node.host, hosts);
   if (!pair.ok()) return pair.status();

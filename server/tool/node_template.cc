@@ -13,6 +13,7 @@
 #include "server/net/peer_question.h"
 #include "server/tls/issuer.h"
 #include "server/tool/node_settings.h"
+#include "server/tool/remote.h"
 
 namespace kvorum::server {
 namespace {
@@ -70,6 +71,7 @@ Status NodeTemplate::Load(const ShardStatus& shard) {
     settings_.erase("port");
     settings_["tls-cert-file"] = "node.crt";
     ChooseCa(*tls);
+    AdoptBalancersOf(*tls);
   }
   AdoptPassword(*leader.value());
   return CheckSecret(*shard.Leader());
@@ -144,9 +146,19 @@ void NodeTemplate::ChooseCa(const TlsChannel& leader) {
   disk::PosixFiles files("");
   if (const auto trusted = disk::ReadWhole(files, job_.arguments().Option("--cacert"));
       trusted.ok())
-    cluster_files_["ca.crt"] = trusted.value().find("PRIVATE KEY") == std::string::npos
-                                   ? trusted.value()
-                                   : OnlyCertificates(trusted.value());
+    cluster_files_["ca.crt"] = OnlyCertificates(trusted.value());
+}
+
+// Clients may know the cluster by any name of the leader's certificate that is not a member's own.
+// The name goes into OpenSSL's list syntax, so it must be plain.
+void NodeTemplate::AdoptBalancersOf(const TlsChannel& leader) {
+  for (const std::string& host : HostsOf(leader.PeerCertificate())) {
+    const auto is_own = [&host](const ClusterJob::Member& member) {
+      return HostOf(member.node.peer_address) == host;
+    };
+    if (HasOnly(host, ".-_:*") && std::ranges::none_of(job_.Members(), is_own))
+      cluster_files_["balancer"] += "\n" + host;
+  }
 }
 
 // Empty: the folder is complete.

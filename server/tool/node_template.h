@@ -28,6 +28,7 @@ class NodeTemplate {
   void AdoptSettingsOf(const ShardStatus& shard);
   void AdoptPassword(BlockingClient& leader);
   void ChooseCa(const TlsChannel& leader);
+  void AdoptBalancersOf(const TlsChannel& leader);
   [[nodiscard]] std::string AskForCertificate(const NodeAddress& node,
                                               const std::filesystem::path& folder) const;
 

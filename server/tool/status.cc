@@ -10,6 +10,7 @@
 #include "base/time_text.h"
 #include "resp/format.h"
 #include "server/net/clocks.h"
+#include "server/tool/address_files.h"
 #include "server/tool/commands.h"
 #include "server/tool/node_settings.h"
 #include "server/tool/slot_merge.h"
@@ -239,6 +240,8 @@ Status ShowStatus(const ToolArguments& arguments) {
     for (const ShardStatus& shard : shards.value())
       PrintSafety(shard, shards.value().size() == 1 ? "the cluster" : shard.Name());
     std::cerr << differences.Text();
+    if (arguments.Has("--files"))
+      WarnOfBalancer(arguments.Option("--files"), cluster, shards.value());
   }
   return healthy ? Status::Ok() : Status(StatusCode::kInvalid, "the cluster is not healthy");
 }

@@ -97,6 +97,19 @@ class Certificates(WithSite):
         shop = "prod/shop.client/client"
         self.assertEqual(site.run(f"kvorum-tool call --cert {shop}.crt --key {shop}.key PING"), "PONG\n")
 
+    def test_a_later_balancer_and_an_ed25519_ca_with_its_key_in_the_bundle(self):
+        site = self.site
+        site.run(INIT_ONE)
+        site.run("openssl req -x509 -newkey ed25519 -nodes -subj /CN=ca -keyout prod/ca.key -out new.crt && "
+                 "cat new.crt >>prod/ca.crt")
+        site.run(recipe("operate/load-balancer.md", "Add the balancer's name later")[0])
+        site.run("tee prod/ca.crt prod/*/ca.crt <new.crt && cat prod/ca.key >>prod/ca.crt")
+        self.start()
+        site.run("kvorum-tool member add kv2.example && kvorum-tool certs client prod shop")
+        names = site.run("openssl x509 -noout -ext subjectAltName -in prod/*.node2/node.crt")
+        self.assertIn("DNS:lb.example", names)
+        self.assertNotIn("PRIVATE KEY", site.run("cat prod/*/ca.crt"))
+
     def test_a_renewal_leaves_the_certificates_of_another_ca(self):
         self.site.run(INIT)
         self.certify(self.site.configs[3].parent)
