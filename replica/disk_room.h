@@ -76,7 +76,7 @@ class DiskRoom {
     knows_newest_ = false;
   }
 
-  // Whether entries must pause for now. A snapshot gives up at half of min-free-disk, so they stop
+  // Whether entries must pause. A snapshot gives up at half of min-free-disk, so they stop
   // above that. A snapshot that cannot fit anyway must not keep deletions out.
   [[nodiscard]] bool spent() const {
     const bool may_fit = running_ && free_ + WriteMargin() >= owed_ + min_free_ / 2;
@@ -90,9 +90,10 @@ class DiskRoom {
   // lasting state may move the leadership.
   [[nodiscard]] bool exhausted() const { return full() && !Holds(offered_entries_); }
   [[nodiscard]] bool TakesNoEntry() const { return spent() || exhausted(); }
-  // A smaller write fits into the reserve, and waits if necessary.
+  // A smaller write fits into the reserve, and waits if necessary. Without a reserve, ordinary
+  // writes still need no check.
   [[nodiscard]] bool IsLargeWrite(uint64_t bytes) const {
-    return measured_ && bytes > min_free_ / 4;
+    return measured_ && bytes > std::max(min_free_ / 4, uint64_t{64} << 10);
   }
   [[nodiscard]] bool IsTooSmallFor(uint64_t large_write) const {
     return large_write + min_free_ / 4 > free_ && !awaits_cut_;
@@ -147,7 +148,7 @@ class DiskRoom {
     return measured_ ? std::optional(free_) : std::nullopt;
   }
   [[nodiscard]] uint64_t reserved() const { return min_free_ + owed_; }
-  // What EntryBytes is on a disk that is about to become full.
+  // The value of EntryBytes on a disk that is about to become full.
   [[nodiscard]] uint64_t EntryBytesOfReserve() const { return reserved() - EntryFloor(); }
   // The space that other files must leave free. It is enough that the disk is not short, and so
   // little that a log within its budget does not crowd them out.
