@@ -38,7 +38,7 @@ def is_due(measurement: re.Match[str], root: Path) -> bool:
     program = measurement["command"].split()[0]
     paths = [f"benchmark/{program}.py", f"benchmark/{program}", *measurement["code"].split(), ":!*.md"]
     since = measurement["commit"].partition(",")[0]
-    # It also fails for a commit that this clone lacks.
+    # The comparison also fails for a commit that this clone lacks.
     return subprocess.run(["git", "diff", "--quiet", since, "--", *paths], cwd=root, check=False).returncode != 0
 
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a leader knows about the disks of its shard, and does about them
+// A leader's knowledge of the disks of its shard, and its actions on them
 // (docs/decisions/0048-fit-to-lead.md).
 //
 // A commit needs a majority, so the shard has as much space as the fullest voter of the best

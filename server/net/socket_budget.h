@@ -22,7 +22,7 @@ namespace kvorum::server {
 
 // So much of each socket is outside the budget, in each direction.
 inline constexpr size_t kPlainSocketBytes = size_t{256} << 10;
-// What a socket takes beyond the bytes on their way, if its output does not fit into the budget.
+// The unsent bytes that a socket accepts if its output does not fit into the budget.
 inline constexpr size_t kLimitedUnsentBytes = size_t{128} << 10;
 
 // The budget for one direction. `size` is what one socket has.
@@ -30,14 +30,14 @@ class SocketPool {
  public:
   [[nodiscard]] uint64_t limit() const { return limit_; }
   [[nodiscard]] uint64_t used() const { return used_.load(std::memory_order_relaxed); }
-  // What the other sockets leave of `most`.
+  // The part of `most` that the other sockets leave.
   [[nodiscard]] uint64_t Rest(uint64_t most, size_t size) const;
 
   void SetLimit(uint64_t bytes);
   void Resize(size_t& size, size_t to);
 
  private:
-  // It suffices for one distant client with the kernel's usual maximum.
+  // This limit suffices for one distant client with the kernel's usual maximum.
   static constexpr uint64_t kLeastBytes = uint64_t{12} << 20;
 
   uint64_t limit_ = kLeastBytes;
@@ -70,7 +70,7 @@ class SocketBudget {
   size_t limited_ = 0;
 };
 
-// One socket's buffers. The public calls may run on any thread while the reactor waits.
+// The buffers of one socket. The public calls may run on any thread while the reactor waits.
 class SocketShare {
  public:
   SocketShare(SocketBudget& budget, int socket);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the node asks and tells the kernel about the buffers of a client's socket. Sizes are in the
+// The system calls for the buffers of a client's socket. Sizes are in the
 // kernel's terms, which include its overhead. A call that fails changes nothing, and returns 0.
 #pragma once
 

@@ -112,6 +112,7 @@ class DrawnDisks : public testing::TestWithParam<uint64_t> {
     const size_t bytes = OneOf<size_t>({kMinFree / 2, 2 * kMinFree, 10 * kMinFree}) / count;
     Note(std::to_string(count) + " values of " + std::to_string(bytes));
     std::vector<std::vector<std::string>> writes;
+    writes.reserve(count);
     for (size_t i = 0; i < count; ++i)
       writes.push_back({"SET", "large" + std::to_string(i), Noise(rng_, bytes)});
     const bool has_room =
@@ -395,9 +396,9 @@ TEST_F(SmallFollowers, GetNoSlotsThatWouldFillThem) {
 }
 
 TEST_F(SmallFollowers, GetOnlyThoseValuesOfABurstThatFit) {
-  std::vector<std::vector<std::string>> writes;
-  for (int key = 0; key < 60; ++key)
-    writes.push_back({"SET", std::to_string(key), Noise(rng_, kMinFree / 5)});
+  std::vector<std::vector<std::string>> writes(60);
+  for (size_t key = 0; key < writes.size(); ++key)
+    writes[key] = {"SET", std::to_string(key), Noise(rng_, kMinFree / 5)};
   int stored = 0;
   for (const std::string& reply : shard_.AskAtOnce(leader_, writes)) {
     EXPECT_TRUE(reply == "+OK\r\n" || reply.starts_with(kNoSpace)) << reply;

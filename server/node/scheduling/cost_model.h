@@ -12,7 +12,7 @@
 
 namespace kvorum::server {
 
-// What a request waits for.
+// The resources for which a request can wait.
 enum class Resource : uint8_t {
   kTurn,  // it runs at once, on this node's thread
   kLog,   // it runs when its entry is committed

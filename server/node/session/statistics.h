@@ -48,7 +48,7 @@ struct StoreCounters {
   Counter capture_lost;
 };
 
-// What a client can wait for (docs/decisions/0047-admission.md), as the metrics name it.
+// The metrics' names for the resources of docs/decisions/0047-admission.md.
 inline constexpr std::array<std::string_view, 5> kAdmissionResources{
     "cpu", "log", "forwarding", "request_memory", "reply_memory"};
 

@@ -3,7 +3,7 @@
 # worker loads this file, too.
 #
 # When a worker's connection closes, Celery can drop a task that it has received, or push one back that it
-# is running. That is accepted only if a trace shows such a close, and that the server delivered each push once.
+# is running. That passes only if a trace shows such a close, and that the server delivered each push once.
 import collections
 import itertools
 import os
