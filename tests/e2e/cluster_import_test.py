@@ -94,6 +94,8 @@ class ClusterImport(unittest.TestCase):
         nodes = self.enterContext(redis_cluster(3, "--cluster-node-timeout", 2000, replicas=1))
         for master in nodes[:3]:
             master("FUNCTION", "LOAD", LIBRARY)
+        # A new replica gets no commands for up to a second, and would take over without the library.
+        wait_until(lambda: all(replica("FUNCTION", "LIST") for replica in nodes[3:]), "the replicas' library")
         self.start(shards=2, size=3)
         with load_on(nodes) as await_more:
             await_more()

@@ -45,6 +45,8 @@ class AtAFollower(WithCluster):
         self.cluster = self.enterContext(Cluster(SERVER, options=("--election-timeout", 1000)))
         self.cluster.finish_starts()
         self.node = self.cluster.wait_for_follower()
+        # A follower that has not caught up forwards scripts, which would then block the leader.
+        wait_until(lambda: self.cluster.page(self.node, "/readyz")[0] == 200, "the follower is ready")
 
     def test_each_kind_of_endless_script_is_killed(self) -> None:
         admin = self.connect()
