@@ -48,7 +48,7 @@ inline constexpr Feature kFeatures[] = {
     {10, "0.5.0", "an edit of the configuration files applies once for the cluster"},
     {11, "0.6.0", "scripts call INFO; one queue of waiters; members report their overhead"},
     {12, "0.7.0", "results that 0.6.0 had wrong in scripts, capture and MIGRATE"},
-    {13, "0.8.0", "members report their disk space; SCAN and TIME in scripts"},
+    {13, "0.8.0", "members report their disk space; microseconds of TIME in scripts"},
 };
 
 inline constexpr FeatureLevel kFirstFeatureLevel = 1;
@@ -152,8 +152,7 @@ inline constexpr FeatureLevel kWarmUpLevel = 12;
 inline constexpr FeatureLevel kSlotEpochLevel = 12;
 // The leader asks members what they can still store, and full ones keep a reserve for a snapshot.
 inline constexpr FeatureLevel kSpaceReportLevel = 13;
-// In scripts, SCAN keeps to its count within a slot, and TIME has varying microseconds.
-inline constexpr FeatureLevel kScriptPagesLevel = 13;
+// In scripts, TIME has varying microseconds.
 inline constexpr FeatureLevel kScriptMicrosLevel = 13;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);

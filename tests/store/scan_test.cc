@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <gtest/gtest.h>
 
-#include <algorithm>
 #include <map>
 #include <set>
 #include <string>
@@ -103,39 +102,6 @@ TEST(Scan, CursorsSurviveAsNumbers) {
   EXPECT_EQ(store.Run({"EVAL", walk, "1", "hash", "HSCAN", "0"}), "(integer) 1200");
   EXPECT_EQ(store.Run({"EVAL", walk, "1", "zset", "ZSCAN", "0"}), "(integer) 1200");
   EXPECT_EQ(store.Run({"EVAL", walk, "0", "SCAN", "0"}), "(integer) 603");
-}
-
-// Returns each page's cursor and keys.
-constexpr const char* kPagesOfScript = R"(local cursor, pages = '0', {}
-  repeat
-    local page = redis.call('SCAN', cursor, 'COUNT', ARGV[1])
-    assert(#page[2] <= tonumber(ARGV[2]), 'a page is too large')
-    cursor = page[1]
-    table.insert(pages, cursor .. ' ' .. table.concat(page[2], ' '))
-  until cursor == '0'
-  return pages)";
-
-TEST(Scan, AScriptGetsTheSameSmallPagesOfAHashTagOnEveryNode) {
-  Store grown;
-  Store shrunk;
-  constexpr int kKeys = 3'000;
-  const auto name = [](int i) { return (i % 10 == 0 ? "k" : "{tag}k") + std::to_string(i); };
-  for (int i = 0; i < kKeys; ++i) grown.Run({"SET", name(i), "1"});
-  for (int i = 4 * kKeys - 1; i >= 0; --i) shrunk.Run({"SET", name(i), "1"});
-  for (int i = kKeys; i < 4 * kKeys; ++i) shrunk.Run({"DEL", name(i)});
-  for (const std::string count : {"1", "7", "100", "2999", "3000", "5000"}) {
-    const std::string pages = grown.Run({"EVAL", kPagesOfScript, "0", count, count});
-    EXPECT_EQ(std::ranges::count(pages, 'k'), kKeys) << pages.substr(0, 200);
-    EXPECT_EQ(shrunk.Run({"EVAL", kPagesOfScript, "0", count, count}), pages);
-    shrunk.Reload();
-  }
-}
-
-TEST(Scan, AScriptGetsWholeSlotsAtEarlierLevels) {
-  Store store({}, kScriptPagesLevel - 1);
-  for (int i = 0; i < 500; ++i) store.Run({"SET", "{tag}" + std::to_string(i), "1"});
-  EXPECT_EQ(store.Run({"EVAL", "return #redis.call('SCAN', 0, 'COUNT', 1)[2]", "0"}),
-            "(integer) 500");
 }
 
 TEST(Scan, AWalkGoesOnWhenTheCursorsBecomeShort) {
