@@ -9,7 +9,9 @@
 //
 // Within a page the order of keys, and how many keys a page has, depends on the node: one has
 // inserted them one by one, another has loaded a snapshot. A script may write what it reads, and
-// all nodes must write the same. So scripts get whole slots, and sorted keys.
+// all nodes must write the same. So scripts get sorted keys, and whole slots. From
+// kScriptPagesLevel on, a step in a large slot ends after a number of keys in the order of their
+// hashes.
 #include <algorithm>
 #include <optional>
 #include <string_view>
@@ -90,6 +92,12 @@ void ReplyKeys(Call& call, std::vector<std::string_view>& keys) {
   for (const std::string_view key : keys) call.reply.Bulk(key);
 }
 
+bool Fits(const Call& call, const ScanOptions& scan, const Record& record) {
+  return (!scan.match || scan.match->Matches(record.key())) &&
+         (!scan.type || resp::EqualsIgnoreCase(TypeName(record.type()), *scan.type)) &&
+         IsVisible(call, record);
+}
+
 // Adds the keys that fit from `position` on, and returns where to go on. COUNT limits the keys that
 // are looked at, not the keys that fit. It also stops when it has more than Call::most_items.
 Database::Position CollectKeys(const Call& call, const ScanOptions& scan,
@@ -104,9 +112,7 @@ Database::Position CollectKeys(const Call& call, const ScanOptions& scan,
   const auto read = [&] {
     for (const Record* const record : std::span(records).first(std::exchange(fetched, 0))) {
       key_bytes += record->key().size();
-      if (scan.match && !scan.match->Matches(record->key())) continue;
-      if (scan.type && !resp::EqualsIgnoreCase(TypeName(record->type()), *scan.type)) continue;
-      if (IsVisible(call, *record)) keys.push_back(record->key());
+      if (Fits(call, scan, *record)) keys.push_back(record->key());
     }
   };
   // A walk over many keys also waits for their pages. A short one loses more than it gains by
@@ -135,12 +141,58 @@ Database::Position CollectKeys(const Call& call, const ScanOptions& scan,
   return position;
 }
 
+// As CollectKeys, but the keys, the result and the charge do not depend on where this node's pages
+// end. Keys that no cursor can tell apart stay together.
+Database::Position CollectKeysInOrder(const Call& call, const ScanOptions& scan,
+                                      Database::Position position,
+                                      std::vector<std::string_view>& keys) {
+  const Database* const db = call.Db();
+  if (db == nullptr || db->size() == 0) return {kSlots, 0};
+  // Only the end of a step within a slot depends on the hash seed.
+  constexpr size_t kMostKeysOfWholeSlot = 128;
+  constexpr unsigned kLostBits = 64 - (CursorFormat::kKeptBits - kSlotBits);
+  const auto count = static_cast<size_t>(scan.count);
+  const size_t most = call.most_items();
+  size_t seen = 0;
+  size_t key_bytes = 0;
+  std::vector<std::pair<uint64_t, const Record*>> page;  // with the bits of the hash that count
+  const auto has_enough = [&] { return seen >= count || keys.size() > most; };
+  bool is_done = false;
+  while (!position.AtEnd() && !is_done) {
+    auto slot = static_cast<uint16_t>(position.slot);
+    page.clear();
+    db->VisitPage(position, [&](const Record* record) { page.emplace_back(0, record); });
+    if (!page.empty()) slot = SlotOf(page.front().second->key());  // it skips empty slots
+    const bool may_stop = db->CountInSlot(slot) > kMostKeysOfWholeSlot;
+    if (may_stop && (seen + page.size() >= count || keys.size() + page.size() > most)) {
+      for (auto& [bits, record] : page) bits = call.keyspace().HashOf(record->key()) >> kLostBits;
+      std::ranges::sort(page, {}, [](const auto& one) { return one.first; });
+    }
+    for (auto one = page.begin(); one != page.end() && !is_done; ++one) {
+      const auto& [bits, record] = *one;
+      ++seen;
+      key_bytes += record->key().size();
+      if (Fits(call, scan, *record)) keys.push_back(record->key());
+      is_done = may_stop && has_enough() && (one + 1 == page.end() || one[1].first != bits);
+      if (!is_done) continue;
+      const uint64_t next = (bits + 1) << kLostBits;
+      position = {slot + (next == 0 ? 1U : 0U), next};
+    }
+    is_done |= position.slot != slot && has_enough();
+  }
+  call.Charge(price::Lookups(seen) + (scan.match ? scan.match->Price(key_bytes) : 0));
+  return position;
+}
+
 void Scan(Call& call) {
   ScanOptions scan;
   const CursorFormat format(call.feature_level());
   if (!ParseScan(call.argv, format, call.reply, scan)) return;
   std::vector<std::string_view> keys;
-  const Database::Position position = CollectKeys(call, scan, FromCursor(scan.cursor), keys);
+  const auto collect = call.in_script() && call.feature_level() >= kScriptPagesLevel
+                           ? CollectKeysInOrder
+                           : CollectKeys;
+  const Database::Position position = collect(call, scan, FromCursor(scan.cursor), keys);
   format.Reply(call.reply, ToCursor(position));
   ReplyKeys(call, keys);
 }

@@ -48,7 +48,7 @@ inline constexpr Feature kFeatures[] = {
     {10, "0.5.0", "an edit of the configuration files applies once for the cluster"},
     {11, "0.6.0", "scripts call INFO; one queue of waiters; members report their overhead"},
     {12, "0.7.0", "results that 0.6.0 had wrong in scripts, capture and MIGRATE"},
-    {13, "0.8.0", "members report their disk space; microseconds of TIME in scripts"},
+    {13, "0.8.0", "reports of disk space; numbered messages; SCAN and TIME in scripts"},
 };
 
 inline constexpr FeatureLevel kFirstFeatureLevel = 1;
@@ -154,6 +154,10 @@ inline constexpr FeatureLevel kSlotEpochLevel = 12;
 inline constexpr FeatureLevel kSpaceReportLevel = 13;
 // In scripts, TIME has varying microseconds.
 inline constexpr FeatureLevel kScriptMicrosLevel = 13;
+// Nodes number and repeat the messages for subscribers, and disconnect subscribers at a gap.
+inline constexpr FeatureLevel kNumberedMessagesLevel = 13;
+// In scripts, a step of SCAN may end within a slot.
+inline constexpr FeatureLevel kScriptPagesLevel = 13;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
 inline constexpr size_t kMaxReleaseBytes = 32;

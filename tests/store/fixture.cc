@@ -15,10 +15,10 @@ namespace {
 constexpr uint64_t kEntriesPerComparison = 500;
 }  // namespace
 
-Store::Store(MachineOptions options, FeatureLevel level) : options_(options) {
+Store::Store(MachineOptions options, FeatureLevel level, Seeds seeds) : options_(options) {
   machine_ = std::make_unique<Machine>(options_);
   MachineOptions other = options_;
-  other.hash_seed += 12345;
+  if (seeds == Seeds::kDifferent) other.hash_seed += 12345;
   follower_ = std::make_unique<Machine>(other);
   if (level > kFirstFeatureLevel) RaiseFeatureLevel(level);
 }

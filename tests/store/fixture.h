@@ -37,7 +37,11 @@ class Replies : public ReplySink {
 
 class Store {
  public:
-  explicit Store(MachineOptions options = {}, FeatureLevel level = kFeatureLevel);
+  // Only for the SCAN of a script in a large slot must the machines have equal seeds.
+  enum class Seeds : uint8_t { kDifferent, kEqual };
+
+  explicit Store(MachineOptions options = {}, FeatureLevel level = kFeatureLevel,
+                 Seeds seeds = Seeds::kDifferent);
   ~Store();
 
   // The reply as a client gets it.

@@ -32,10 +32,9 @@ TEST(RandomPicks, AreTheSameWhetherAReplicaHasLoadedASnapshotOrNot) {
 }
 
 // The same for what scripts read of the keyspace, and write again.
-TEST(RandomPicks, ScriptsGetTheSameKeysOnEachReplica) {
+void ExpectTheSameKeysOnEachReplica(Store& store, int tagged) {
   Rng rng(4);
-  Store store;
-  for (int i = 0; i < 300; ++i) store.Run({"SET", "{tag}" + std::to_string(i), "v"});
+  for (int i = 0; i < tagged; ++i) store.Run({"SET", "{tag}" + std::to_string(i), "v"});
   for (int i = 0; i < 300; ++i) store.Run({"SET", std::to_string(rng.Below(1'000'000)), "v"});
   for (int round = 0; round < 10; ++round) {
     store.Reload();
@@ -49,6 +48,16 @@ TEST(RandomPicks, ScriptsGetTheSameKeysOnEachReplica) {
     }
     store.Run({"DEL", "{tag}" + std::to_string(rng.Below(300))});
   }
+}
+
+// The seed matters only where SCAN stops within a large slot.
+TEST(RandomPicks, ScriptsGetTheSameKeysOnEachReplica) {
+  Store earlier({}, kScriptPagesLevel - 1);
+  ExpectTheSameKeysOnEachReplica(earlier, 300);
+  Store small;
+  ExpectTheSameKeysOnEachReplica(small, 120);
+  Store large({}, kFeatureLevel, Store::Seeds::kEqual);
+  ExpectTheSameKeysOnEachReplica(large, 300);
 }
 
 TEST(RandomPicks, RandomkeyIsUniform) {

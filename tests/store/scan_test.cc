@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <map>
 #include <set>
 #include <string>
@@ -102,6 +103,53 @@ TEST(Scan, CursorsSurviveAsNumbers) {
   EXPECT_EQ(store.Run({"EVAL", walk, "1", "hash", "HSCAN", "0"}), "(integer) 1200");
   EXPECT_EQ(store.Run({"EVAL", walk, "1", "zset", "ZSCAN", "0"}), "(integer) 1200");
   EXPECT_EQ(store.Run({"EVAL", walk, "0", "SCAN", "0"}), "(integer) 603");
+}
+
+// Returns each page's cursor and keys.
+constexpr const char* kPagesOfScript = R"(local cursor, pages = '0', {}
+  repeat
+    local page = redis.call('SCAN', cursor, 'COUNT', ARGV[1])
+    assert(#page[2] <= tonumber(ARGV[2]), 'a page is too large')
+    cursor = page[1]
+    table.insert(pages, cursor .. ' ' .. table.concat(page[2], ' '))
+  until cursor == '0'
+  return pages)";
+
+TEST(Scan, AScriptGetsTheSameSmallPagesOfAHashTagOnEveryNode) {
+  Store grown({}, kFeatureLevel, Store::Seeds::kEqual);
+  Store shrunk({}, kFeatureLevel, Store::Seeds::kEqual);
+  constexpr int kKeys = 3'000;
+  const auto name = [](int i) { return (i % 10 == 0 ? "k" : "{tag}k") + std::to_string(i); };
+  for (int i = 0; i < kKeys; ++i) grown.Run({"SET", name(i), "1"});
+  for (int i = 4 * kKeys - 1; i >= 0; --i) shrunk.Run({"SET", name(i), "1"});
+  for (int i = kKeys; i < 4 * kKeys; ++i) shrunk.Run({"DEL", name(i)});
+  for (const std::string count : {"1", "7", "100", "2999", "3000", "5000"}) {
+    const std::string most = std::to_string(std::stoi(count) + 2);  // other keys may share a slot
+    const std::string pages = grown.Run({"EVAL", kPagesOfScript, "0", count, most});
+    EXPECT_EQ(std::ranges::count(pages, 'k'), kKeys) << pages.substr(0, 200);
+    EXPECT_EQ(shrunk.Run({"EVAL", kPagesOfScript, "0", count, most}), pages);
+    shrunk.Reload();
+  }
+}
+
+TEST(Scan, AScriptThatDeletesItsPagesGetsEachKeyOnce) {
+  Store store({}, kFeatureLevel, Store::Seeds::kEqual);
+  for (int i = 0; i < 1'000; ++i) store.Run({"SET", "{tag}" + std::to_string(i), "1"});
+  const std::string clear = R"(local cursor, gone = '0', 0
+    repeat
+      local page = redis.call('SCAN', cursor, 'COUNT', 30)
+      if page[2][1] then gone = gone + redis.call('DEL', unpack(page[2])) end
+      cursor = page[1]
+    until cursor == '0'
+    return gone)";
+  EXPECT_EQ(store.Run({"EVAL", clear, "0"}), "(integer) 1000");
+}
+
+TEST(Scan, AScriptGetsWholeSlotsAtEarlierLevels) {
+  Store store({}, kScriptPagesLevel - 1);
+  for (int i = 0; i < 500; ++i) store.Run({"SET", "{tag}" + std::to_string(i), "1"});
+  EXPECT_EQ(store.Run({"EVAL", "return #redis.call('SCAN', 0, 'COUNT', 1)[2]", "0"}),
+            "(integer) 500");
 }
 
 TEST(Scan, AWalkGoesOnWhenTheCursorsBecomeShort) {
