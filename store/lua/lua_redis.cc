@@ -260,6 +260,8 @@ void RunCommandOf(const std::vector<std::string_view>& argv, resp::Reply& reply)
   if (!run.may_grow && row->StopsAtMaxmemory(run.call.feature_level()))
     return reply.Error(kErrMaxmemory);
   if (MayWriteByKeyUse(run, *row, argv)) return reply.Error(kErrKeyUse);
+  if (bool* const needs_read = run.call.bounds().reads_long; needs_read != nullptr)
+    *needs_read |= row->Has(kFlagShowsKeyUse) && !NamesWrite(run);
   if (row->route == Route::kWrite &&
       !(run.call.is_tried_as_read() && run.call.InnerChangesNothing(*row, argv, database)))
     RequireLog(run);

@@ -46,7 +46,7 @@ void AtCheckpoint() {
   }
   if (bool* const reads_long = run.call.bounds().reads_long) {
     if (run.is_long_read && run.checkpoints < kCheckpointsOfProbe) return;
-    *reads_long = run.is_long_read;
+    *reads_long |= run.is_long_read;
     return EndRun();
   }
   if (!is_tried && read_is_overdue.load(std::memory_order_relaxed)) LuaMeter::LimitToBudget();

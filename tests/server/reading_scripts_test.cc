@@ -69,6 +69,18 @@ TEST_F(ReadingScripts, ThatOnlySampleOrPollNeedNoEntry) {
   }
 }
 
+TEST_F(ReadingScripts, SeeIdleTimesInTheirFirstCall) {
+  At(leader)("SET k v");
+  group.Advance(5'000'000);
+  for (const uint64_t id : {leader, follower}) {
+    const std::string script =
+        "return redis.call('object', 'idletime', 'k') -- " + std::to_string(id);
+    EXPECT_EQ(At(id).Patiently(Multibulk({"EVAL", script, "0"})), At(id)("OBJECT IDLETIME k"));
+    EXPECT_NE(At(id)("OBJECT IDLETIME k"), ":0\r\n");
+  }
+  EXPECT_EQ(group.at(leader).node().machine().scripts().cached_scripts, 2U);
+}
+
 TEST_F(ReadingScripts, SeeIdleTimesUnlessTheyNameAWrite) {
   const Client client = At(leader);
   client("SET k v");
