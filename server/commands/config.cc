@@ -26,11 +26,43 @@ bool WaitsIf(LocalCall& call, bool condition) {
   return waits;
 }
 
+// The replicated settings, and where the log has none yet, the values of this node's file.
+store::Settings ExpectedSettings(const Node& node) {
+  store::Settings settings = node.machine().settings();
+  for (size_t i = 0; i < store::kSettingCount; ++i) {
+    const auto setting = static_cast<store::Setting>(i);
+    if (const std::optional<int64_t> own = node.config().settings[i];
+        own && !settings.IsSet(setting))
+      settings.Set(setting, *own);
+  }
+  return settings;
+}
+
+constexpr Micros kElectionUs = 1'000'000;
+
+bool IsYoung(const Node& node, Micros age) {
+  return node.now().boot_us - node.stats().started_at() < age;
+}
+
+// After a start, the log may still bring settings.
+bool MayLearnSettingsSoon(const Node& node) {
+  const bool has_leader = node.member().core().leader() != NodeId();
+  const Micros patience = Micros{node.config().election_park_timeout_ms} * 1000;
+  return !node.caught_up() && IsYoung(node, has_leader ? patience : kElectionUs);
+}
+
 void Get(LocalCall& call) {
   if (!SeesItsWrites(call) || WaitsIf(call, call.node.file_edits().MayApplySoon())) return;
+  const bool is_settled = call.node.caught_up() && !IsYoung(call.node, kElectionUs);
+  const store::Settings settings =
+      is_settled ? call.node.machine().settings() : ExpectedSettings(call.node);
   std::vector<std::pair<std::string, std::string>> found;
   for (const std::string_view pattern : call.argv.subspan(2)) {
-    for (auto& pair : ConfigGet(call.node.config(), call.node.machine().settings(), pattern)) {
+    for (auto& pair : ConfigGet(call.node.config(), settings, pattern)) {
+      const Directive* const directive = FindDirective(pair.first);
+      if (WaitsIf(call,
+                  directive != nullptr && directive->setting && MayLearnSettingsSoon(call.node)))
+        return;
       if (std::find(found.begin(), found.end(), pair) == found.end()) {
         found.push_back(std::move(pair));
       }

@@ -38,6 +38,19 @@ TEST_F(FirstLevel, RequestsGetTheRepliesOfASettledCluster) {
   for (const auto& [client, reply] : clients) EXPECT_EQ(client->received, reply);
 }
 
+TEST(FirstMoments, ConfigGetShowsNoDefaultInPlaceOfASetting) {
+  for (const bool has_leader : {true, false}) {
+    TestGroup group(3, [](Config& config) {
+      config.settings[static_cast<size_t>(store::Setting::kMaxmemory)] = 123'000'000;
+    });
+    if (!has_leader) group.Cut({NodeId(1)});
+    TestClient& client = group.at(1).Connect(PortKind::kProxy);
+    group.at(1).Push(client, "CONFIG GET maxmemory\n");
+    group.Advance(1'200'000);
+    EXPECT_EQ(client.received, Multibulk({"maxmemory", "123000000"})) << has_leader;
+  }
+}
+
 TEST_F(FirstLevel, ProbesAndConnectionSetupPass) {
   for (const std::string request : {"PING", "HELLO 3", "CLIENT SETNAME a", "SUBSCRIBE c", "INFO",
                                     "ROLE", "RAFT EVENTS", "COMMAND COUNT", "CONFIG GET port"})
