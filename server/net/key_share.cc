@@ -10,6 +10,13 @@ namespace kvorum::server {
 
 void KeyShare::Free::operator()(EVP_PKEY* key) const { EVP_PKEY_free(key); }
 
+bool KeyShare::IsAvailable() {
+  static const bool is_available =
+      std::unique_ptr<EVP_PKEY, Free>(EVP_PKEY_Q_keygen(nullptr, nullptr, "X25519")) != nullptr;
+  ERR_clear_error();
+  return is_available;
+}
+
 KeyShare::KeyShare() : key_(EVP_PKEY_Q_keygen(nullptr, nullptr, "X25519")) {
   KV_CHECK(key_ != nullptr);
   size_t size = public_.size();

@@ -17,6 +17,9 @@ class KeyShare {
  public:
   using Bytes = std::array<char, 32>;
 
+  // False in FIPS mode, if that lacks X25519.
+  [[nodiscard]] static bool IsAvailable();
+
   // Draws a private key from the system's randomness.
   KeyShare();
 

@@ -29,8 +29,18 @@ struct PeerChannel::Version4 {
   std::optional<FrameSeal> in;
 };
 
+namespace {
+
+// Without X25519, only TLS can encrypt a link.
+PeerChannel::Options Feasible(PeerChannel::Options options) {
+  if (!KeyShare::IsAvailable()) options.mode = std::max(options.mode, PeerTls::kRequire);
+  return options;
+}
+
+}  // namespace
+
 PeerChannel::PeerChannel(Options options)
-    : options_(std::move(options)), role_(PeerSession::Role::kListener) {
+    : options_(Feasible(std::move(options))), role_(PeerSession::Role::kListener) {
   if (options_.mode != PeerTls::kPrefer) return;
   version4_ = std::make_unique<Version4>();
   challenge_ = version4_->listener.emplace(options_.contexts != nullptr).challenge();
@@ -38,7 +48,9 @@ PeerChannel::PeerChannel(Options options)
 }
 
 PeerChannel::PeerChannel(Options options, Hello hello)
-    : options_(std::move(options)), role_(PeerSession::Role::kDialler), hello_(std::move(hello)) {}
+    : options_(Feasible(std::move(options))),
+      role_(PeerSession::Role::kDialler),
+      hello_(std::move(hello)) {}
 
 PeerChannel::~PeerChannel() = default;
 
