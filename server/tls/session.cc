@@ -61,7 +61,9 @@ int TlsSession::Run(std::string_view& in, std::string& out, Call call) {
 bool TlsSession::Handshake(std::string_view& in, std::string& out) {
   const bool first = !in.empty() && !std::exchange(heard_, true);
   if (first && in[0] != SSL3_RT_HANDSHAKE && in[0] != SSL3_RT_ALERT) {
-    Fail("it does not speak TLS");
+    const bool is_proxy = in.starts_with("PROXY ") || in.starts_with({"\r\n\r\n\0\r\nQUIT\n", 12});
+    Fail(is_proxy ? "it sends a PROXY header, and is not in proxy-protocol-from"
+                  : "it does not speak TLS");
     return false;
   }
   const int result = Run(in, out, SSL_do_handshake);

@@ -206,6 +206,10 @@ class Refusals(OneNode):
             self.assertEqual(self.logged(reason), 1)
         wait_until(lambda: self.metric("kvorum_tls_handshake_failures_total") >= 12, "all are counted")
 
+    def test_a_proxy_header_is_not_taken_for_plaintext(self) -> None:
+        self.connect(None).socket.sendall(b"PROXY TCP4 192.0.2.1 192.0.2.2 1 2\r\n")
+        self.assertEqual(self.logged("is not in proxy-protocol-from"), 1)
+
     def test_too_many_clients_are_told_so(self) -> None:
         self.client("CONFIG", "SET", "maxclients", 1)
         self.assertIn("max number of clients", str(self.connect(self.cluster.context).read()))
