@@ -28,6 +28,10 @@ bool RepliesWithPairs(const Command& command) {
 // name, a field and its value share a line.
 Status PrintValues(const Command& command, const Result<std::vector<std::string>>& values,
                    const std::string& prefix = "") {
+  // A node that stops does not reply.
+  if (resp::EqualsIgnoreCase(command[0], "shutdown") &&
+      values.status().message().find("the server closed the connection") != std::string::npos)
+    return Status::Ok();
   if (!values.ok()) return values.status();
   const bool in_pairs = (!prefix.empty() || ::isatty(STDOUT_FILENO) == 1) &&
                         RepliesWithPairs(command) && values.value().size() % 2 == 0;

@@ -123,6 +123,9 @@ Status NewNodes::Progress(const std::string& shard_id, const std::string& host) 
   const NodeStatus& node = member->node;
   if (member->shard.id != shard_id)
     return Refusal(host + " has joined " + member->shard.Name() + " instead");
+  // A node cannot show that it belongs to the cluster before it has met a member.
+  if (node.problem.ends_with("another node answers at its address"))
+    return NotYet(node.Name() + " to meet the members");
   if (!node.Answers()) return NotYet(node.Name() + ": " + node.problem);
   if (node.raft.contains("ready") && node.Number("ready") == 0)
     return NotYet(node.Name() + " to catch up: " + std::to_string(node.lag.value_or(0)) +
@@ -131,7 +134,10 @@ Status NewNodes::Progress(const std::string& shard_id, const std::string& host) 
     return node.Votes() ? Refusal(node.Name() + " is a voter: RAFT DEMOTE makes it a learner")
                         : Status::Ok();
   if (node.membership == "voter") return Status::Ok();
-  return NotYet(node.Name() + " to vote. With 'learner yes', it needs RAFT PROMOTE");
+  const auto learner = job_.cluster().Ask(node, {"CONFIG", "GET", "learner"});
+  const bool stays = learner.ok() && std::ranges::count(learner.value(), "yes") > 0;
+  return NotYet(node.Name() + " to vote" +
+                (stays ? ". With 'learner yes', it needs RAFT PROMOTE" : ""));
 }
 
 Status NewNodes::Prepare(const std::string& shard_id) {

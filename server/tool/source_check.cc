@@ -65,6 +65,8 @@ Status CheckSource(RoutedClient& source) {
   auto info = InfoOf(source);
   if (!info.ok()) return info.status();
   InfoFields& fields = info.value();
+  if (fields.contains("kvorum_version"))
+    return SourceRefusal("is a Kvorum node: restore a backup of it instead");
   if (fields["role"] != "master") return SourceRefusal("is not a master");
   for (const auto& [name, value] : fields) {
     if (name.starts_with("db") &&

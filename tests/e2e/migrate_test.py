@@ -113,6 +113,9 @@ class Migrate(unittest.TestCase):
         with Redis("--cluster-enabled", "yes", "--cluster-port", free_port()) as shard:
             self.source = f"127.0.0.1:{shard.port}"
             self.assertIn("no master for slot 0", self.migrate(code=1))
+        with Cluster(SERVER, nodes=1) as other:
+            self.source = f"127.0.0.1:{other.nodes[other.wait_for_leader()].port}"
+            self.assertIn("is a Kvorum node", self.migrate(code=1))
         self.assertEqual(self.client("SET", "writable", 1), "OK")
 
     def test_a_redis_that_cannot_pause_only_writes_is_refused_before_the_copy(self):

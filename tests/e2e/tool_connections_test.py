@@ -169,6 +169,11 @@ class ToolConnections(unittest.TestCase):
         self.assertEqual([given.info(number)["upgrade_hold"] for number in given.nodes], [LEVEL] * 3)
         self.assertEqual([self.tool("call", "--follow", address, "INCR", "a") for _ in range(3)], ["1\n", "2\n", "3\n"])
 
+    def test_shutdown_of_all_nodes_succeeds(self):
+        given = self.start([free_port() for _ in range(3)])
+        self.tool("call", "--all-nodes", f"127.0.0.1:{given.nodes[1].port}", "SHUTDOWN")
+        self.assertEqual([node.process.wait(30) for node in given.nodes.values()], [0, 0, 0])
+
     def test_containers_are_found_at_their_peer_hosts(self):
         cluster = self.enterContext(Groups(SERVER, start=False))
         first = cluster.nodes[1]
