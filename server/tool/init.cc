@@ -169,7 +169,13 @@ class NewCluster {
     for (const NodeAddress& node : nodes_)
       addresses += (addresses.empty() ? "" : ",") + HostAndPort(node, node.port);
     std::string& env = files_["env"];
-    env = "export KVORUMTOOL_FILES=" + ShellQuoted(std::filesystem::absolute(dir_)) +
+    // bash and zsh tell a file where it is, so that a copy of the directory works too.
+    constexpr const char* kFindsItself = R"sh(
+case "${BASH_SOURCE:-$0}" in
+  env | */env) [ ! -e "$(dirname -- "${BASH_SOURCE:-$0}")/password" ] ||
+    KVORUMTOOL_FILES="$(CDPATH= cd -- "$(dirname -- "${BASH_SOURCE:-$0}")" >/dev/null && pwd)" ;;
+esac)sh";
+    env = "export KVORUMTOOL_FILES=" + ShellQuoted(std::filesystem::absolute(dir_)) + kFindsItself +
           "\nexport KVORUMTOOL_CLUSTER=" + ShellQuoted(addresses) +
           "\nexport REDISCLI_AUTH=\"$(tr -d '\\r' <\"$KVORUMTOOL_FILES/password\")\"\n";
     env += tls_ ? "export KVORUMTOOL_CACERT=\"$KVORUMTOOL_FILES/ca.crt\"\n"

@@ -152,6 +152,8 @@ class Jobs(unittest.TestCase):
         (ping,) = recipe("develop/connect.md", "Connect a program")
         ping = ping.replace("kv1.example -p 6479", f"127.0.0.1 -p {site.ports[1] + 1}")
         self.assertEqual(site.run(". prod/env; " + ping), "PONG\n")
+        copied = site.run("cp -r prod copy; . copy/env; echo $KVORUMTOOL_FILES; rm -r copy")
+        self.assertTrue(copied.endswith("/copy\n"), copied)
         old, new = (site.files / "cluster-secret").read_text(), "n" * 64
         self.write_secret("password", "changed\n")
         site.configs[6].with_name("cluster-secret").write_text("")
