@@ -59,7 +59,7 @@ add_defaults_of_redis() {
 # Files for the Alpine images rely on the shell to become the server, which then gets SIGTERM. bash does that.
 first=${1:-}
 case "${first##*/} ${2:-} ${3:-}" in
-  "sh -c redis-server"* | "sh -c valkey-server"*)
+  "sh -"*"c "*redis-server* | "sh -"*"c "*valkey-server* | "sh -"*"c "*kvorum-server* | "sh -"*"c "*docker-entrypoint.sh*)
     shift
     exec bash --posix -O xpg_echo "$@"
     ;;

@@ -103,6 +103,12 @@ class Entrypoint(unittest.TestCase):
         shell.terminate()
         self.assertEqual(shell.wait(PATIENCE_S), 0)
 
+    def test_a_shell_with_options_gives_way_to_the_server(self):
+        shell = self.start(ENTRYPOINT, "sh", "-euc", f'true; {self.folder}/redis-server config --requirepass word')
+        wait_until(lambda: self.logs_in("word"), "the password works")
+        shell.terminate()
+        self.assertEqual(shell.wait(PATIENCE_S), 0)
+
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)
