@@ -24,5 +24,6 @@ theme:
     - {media: "(prefers-color-scheme: dark)", scheme: slate}
 markdown_extensions:
   - pymdownx.superfences
+  - attr_list
   - sane_lists
   - toc: {permalink: true}

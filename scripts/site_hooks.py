@@ -21,6 +21,7 @@ OUTSIDE = "repository/"
 LINK = re.compile(r"```.*?```|`[^`]*`|\]\((?P<path>[\w./-]+)(?=[#)])", re.S)
 ITEM = re.compile(r"(?:-|\d+\.) ")
 RENDERED = (".md", ".svg", ".png")
+DOWNLOADS = (".json", ".yml")  # such as the dashboard and the alert rules
 
 
 def uri_of(path: Path) -> str:
@@ -73,7 +74,11 @@ def on_files(files: Files, config: MkDocsConfig) -> None:
 
 
 def add_source(files: Files, config: MkDocsConfig, path: Path) -> None:
-    listing = f"# {path.relative_to(ROOT)}\n\n````{path.suffix[1:]}\n{path.read_text('utf-8')}\n````\n"
+    download = ""
+    if path.suffix in DOWNLOADS:
+        files.append(File.generated(config, f"{OUTSIDE}{path.relative_to(ROOT)}.txt", abs_src_path=str(path)))
+        download = f'[Download]({path.name}.txt){{ download="{path.name}" }}\n\n'
+    listing = f"# {path.relative_to(ROOT)}\n\n{download}````{path.suffix[1:]}\n{path.read_text('utf-8')}\n````\n"
     files.append(File.generated(config, uri_of(path), content=listing))
 
 
