@@ -6,6 +6,8 @@ from functools import partial
 from random import Random
 from typing import NamedTuple
 
+from cost_writes import WRITES
+
 JOBS = 60
 EVENTS = 5
 MOST_CAPTURE_RULES = 64
@@ -92,6 +94,22 @@ def listeners(kind: str, all_hear: bool, random: Random, count: int) -> Load:
                  f"load {random.randrange(3)} {writes}"], heard_by, heard_by)
 
 
+def futile_writes(kind: str, random: Random, count: int) -> Load:
+    """Every write that brings the waiters nothing. They get the key of their own type only if it is a stream."""
+    stream = "XADD q 1-1 f v;XADD q 1-2 f v;XADD q 1-3 f v;XADD q 1-4 f v;XGROUP CREATE q g $;XGROUP CREATE q h 0"
+    if kind == "stream":
+        setup, writes = stream, [*WRITES["an awaited stream"], *WRITES["any key"]]
+        wait = random.choice(["XREAD BLOCK 0 STREAMS q $", *QUEUES[kind].pops])
+    else:
+        types = WRITES.keys() - {"an awaited stream", "any key", kind}
+        setup, wait = "PING", random.choice(QUEUES[kind].pops)
+        writes = [f"{write};DEL q" for name in sorted(types) for write in WRITES[name]]
+    random.shuffle(writes)
+    # A new reader may run once, at the first write.
+    return Load([f"once 0 {setup}", *clients("repeat", wait, count), "once 0 EXPIRE q 7200",
+                 f"load {random.randrange(3)} {random.choice(';|').join(writes)}"], 0)
+
+
 def capture_rules(random: Random, count: int) -> Load:
     """One rule covers the keys that are written."""
     rules = numbered("XCAPTURE events:# PREFIX name:#:", min(count // 3, MOST_CAPTURE_RULES))
@@ -110,6 +128,7 @@ def all_loads() -> Iterator[tuple[str, Callable[[Random, int], Load]]]:
     for name, queue in QUEUES.items():
         yield f"a producer for a {name}", partial(producer, queue)
         yield f"single jobs in a {name}", partial(one_job_at_a_time, queue)
+        yield f"futile writes beside the waiters for a {name}", partial(futile_writes, name)
     for kind in LISTENERS:
         yield f"{kind} of one name", partial(listeners, kind, True)
         yield f"{kind} of other names", partial(listeners, kind, False)

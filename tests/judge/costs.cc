@@ -60,6 +60,7 @@ class CostRun {
     for (Client& client : clients_) client.Receive();
     const Index first = LastIndex();
     const size_t messages = Messages();
+    const uint64_t reads = Reads();
     Index answered = first;
     size_t deliveries = 0;
     int turns = 0;
@@ -78,9 +79,9 @@ class CostRun {
     }
     std::ostringstream json;
     json << R"({"entries until answered": )" << answered - first << R"(, "entries": )"
-         << LastIndex() - first << R"(, "messages": )" << Messages() - messages
-         << R"(, "deliveries": )" << deliveries << R"(, "finished": )" << (turns < kMostTurns)
-         << '}';
+         << LastIndex() - first << R"(, "messages": )" << Messages() - messages << R"(, "reads": )"
+         << Reads() - reads << R"(, "deliveries": )" << deliveries << R"(, "finished": )"
+         << (turns < kMostTurns) << '}';
     PrintCounts(json.str());
   }
 
@@ -120,6 +121,12 @@ class CostRun {
   Index LastIndex() { return NodeAt(0).node().member().core().log().last_index(); }
   size_t Messages() {
     return NodeAt(0).sent_messages() + NodeAt(1).sent_messages() + NodeAt(2).sent_messages();
+  }
+  uint64_t Reads() {
+    uint64_t reads = 0;
+    for (uint64_t place = 0; place < kNodes; ++place)
+      reads += NodeAt(place).node().machine().stats().reads.Get();
+    return reads;
   }
   // False: no node had work, so time has passed instead.
   bool Turn() {

@@ -17,6 +17,7 @@ from pathlib import Path
 from random import Random
 
 from cost_loads import Load, all_loads
+from cost_writes import NOT_DRAWN, WRITES
 
 PROGRAM = os.path.abspath(sys.argv.pop(1))
 FIRST, SEEDS = int(os.environ.get("COSTS_FIRST", "1")), int(os.environ.get("COSTS_SEEDS", "6"))
@@ -24,7 +25,7 @@ SEEDS_PER_CALLGRIND_RUN = 6
 COUNTS = (3, 30, 300)
 # A cost may rise by this factor beyond the work, for deeper trees and other batches. Small counts get some more.
 GROWTH = 1.6
-SLACK = {"entries until answered": 4, "entries": 4, "messages": 30, "instructions": 0}
+SLACK = {"entries until answered": 4, "entries": 4, "messages": 30, "reads": 30, "instructions": 0}
 
 
 def run(loads: list[Load], *wrapper: str) -> list[dict[str, int]]:
@@ -61,9 +62,15 @@ class Costs(unittest.TestCase):
             self.assertGreaterEqual(cost["deliveries"], load.deliveries, report)
         for (fewer, before), (more, after) in pairwise(zip(loads, costs, strict=True)):
             for what in ["entries until answered"] if more.is_endless else sorted(SLACK.keys() & before.keys()):
-                # Clients share log entries and peer messages, so only the instructions follow the work.
-                work = more.work / fewer.work if what == "instructions" else 1
+                # Clients share log entries and peer messages, so these do not follow the work.
+                work = more.work / fewer.work if what in ("instructions", "reads") else 1
                 self.assertLessEqual(after[what], GROWTH * work * before[what] + SLACK[what], what + report)
+
+    def test_every_write_is_drawn(self) -> None:
+        rights = (Path(__file__).parents[1] / "server/rights.golden").read_text().splitlines()
+        names = {line.split()[0].replace("|", " ").upper() for line in rights if "@write" in line}
+        drawn = [command + " " for writes in WRITES.values() for line in writes for command in line.split(";")]
+        self.assertEqual({name for name in names if not any(one.startswith(name + " ") for one in drawn)}, NOT_DRAWN)
 
     def test_entries_and_messages(self) -> None:
         for seed in range(FIRST, FIRST + SEEDS):
