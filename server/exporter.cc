@@ -197,6 +197,12 @@ void Exporter::AddClients() {
                stats.connections_total);
   catalog_.Add("kvorum_connections_rejected_total", "Client connections refused.",
                stats.connections_rejected);
+  catalog_.Add("kvorum_pubsub_gap_disconnections_total",
+               "Subscribers that were disconnected because they may have missed a message.",
+               stats.gap_disconnections);
+  catalog_.Add("kvorum_pubsub_buffer_bytes",
+               "Pub/Sub messages that this node keeps, to repeat them for other nodes.",
+               stats.buffered_message_bytes);
   catalog_.Add("kvorum_parked_clients", "Clients that wait for a leader.", stats.parked);
   catalog_.Add("kvorum_parked_total", "Times a client had to wait for a leader.",
                stats.parked_total);

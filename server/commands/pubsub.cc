@@ -32,7 +32,7 @@ void Subscribe(LocalCall& call) {
       call.session.event_subscriptions == 0 && !call.node.config().proxy_all_events &&
       call.node.machine().settings().Get(store::Setting::kNotifyKeyspaceEvents) != 0;
   for (const std::string_view name : call.argv.subspan(1)) {
-    call.node.notifications().pubsub().Subscribe(call.session, kSubject, name);
+    call.node.notifications().pubsub().Subscribe(call.session, kSubject, name, call.node.now());
     call.reply.Push(3);
     call.reply.Bulk(kSubscribed[static_cast<size_t>(kSubject)]);
     call.reply.Bulk(name);

@@ -19,6 +19,7 @@
 #include "server/node/backup/backup_time.h"
 #include "server/node/cluster/consistency_watch.h"
 #include "server/node/cluster/feature_teller.h"
+#include "server/node/cluster/liveness.h"
 #include "server/node/cluster/neighbours.h"
 #include "server/node/forward/carrier.h"
 #include "server/node/session/statistics.h"
@@ -91,6 +92,17 @@ void AddDiagnosis(Fields& fields, const Node& node) {
   }
   fields.AddBool("ready", diagnosis.ready());
   fields.Add("problems", names.empty() ? "none" : names);
+  std::string silent;
+  const auto add = [&](NodeId id) {
+    silent += (silent.empty() ? "" : " ") + std::to_string(id.value());
+  };
+  for (const NodeId id : node.member().core().configuration().Members()) {
+    if (node.liveness().IsSilent(id)) add(id);
+  }
+  for (const auto& [id, far] : node.groups().far_nodes()) {
+    if (far.silent_s >= kSilentAfterS) add(id);
+  }
+  fields.Add("silent_nodes", silent.empty() ? "none" : silent);
 }
 
 void AddMaintenance(Fields& fields, const Node& node) {

@@ -415,6 +415,36 @@ void Describe(auto& io, Is<UseAnswer> auto& m) {
   });
 }
 
+void DescribeStream(auto& io, auto& stream) {
+  io.Varint(stream.sender, stream.receiver);
+  io.Fixed(stream.start);
+}
+
+void DescribeBody(auto& /*io*/, Is<std::monostate> auto& /*probe*/) {}
+void DescribeBody(auto& io, Is<Published> auto& body) { Describe(io, body); }
+void DescribeBody(auto& io, Is<EntryMessage> auto& body) {
+  io.Varint(body.ordinal);
+  Describe(io, body);
+}
+void DescribeBody(auto& io, Is<MissedSlot> auto& body) {
+  io.Varint(body.slot);
+  io.Require(body.slot <= kLastHashSlot);
+}
+
+void Describe(auto& io, Is<NumberedMessage> auto& m) {
+  io.Kind(51);
+  DescribeStream(io, m.stream);
+  io.Varint(m.first, m.lost_age_us, m.number, m.age_us);
+  io.Fixed(m.shard);
+  io.OneOf(m.body, [&](auto& body) { DescribeBody(io, body); });
+}
+
+void Describe(auto& io, Is<MessageReceipt> auto& m) {
+  io.Kind(52);
+  DescribeStream(io, m.stream);
+  io.Varint(m.next);
+}
+
 // ---- from a kind to its message -----------------------------------------------------------------
 
 using MessageReader = void (*)(FieldReader&, PeerMessage&);

@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "base/coding.h"
@@ -52,6 +53,11 @@ class FieldWriter {
   template <class Value>
   void Optional(bool /*is_there*/, const std::optional<Value>& value, auto describe) {
     if (value) describe(*value);
+  }
+  // The number of the alternative in one byte, and its fields.
+  void OneOf(const auto& variant, auto describe) {
+    PutU8(out_, static_cast<uint8_t>(variant.index()));
+    std::visit(describe, variant);
   }
   // A reader rejects the message unless this holds for the fields so far.
   void Require(bool /*holds*/) {}
@@ -107,6 +113,13 @@ class FieldReader {
   template <class Value>
   void Optional(bool is_there, std::optional<Value>& value, auto describe) {
     if (is_there) describe(value.emplace());
+  }
+  template <class... Values>
+  void OneOf(std::variant<Values...>& variant, auto describe) {
+    const uint8_t index = in_.U8();
+    Require(index < sizeof...(Values));
+    size_t next = 0;
+    ((index == next++ ? describe(variant.template emplace<Values>()) : void()), ...);
   }
   void Require(bool holds) {
     if (!holds) in_.Fail();

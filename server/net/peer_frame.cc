@@ -122,7 +122,9 @@ void EncodeFrame(const PeerMessage& message, FrameSeal& seal, std::string& out) 
 LinkKind LinkFor(const PeerMessage& message) {
   const auto* reply = std::get_if<ForwardReply>(&message);
   if (reply != nullptr && reply->overtakes) return LinkKind::kControl;
-  if (std::holds_alternative<SubscriberQuery>(message)) return LinkKind::kControl;
+  if (std::holds_alternative<SubscriberQuery>(message) ||
+      std::holds_alternative<MessageReceipt>(message))
+    return LinkKind::kControl;
   const auto* probe = std::get_if<LinkProbe>(&message);
   if (probe != nullptr && probe->IsReport()) return LinkKind::kControl;
   const auto* raft = std::get_if<raft::Message>(&message);

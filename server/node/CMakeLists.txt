@@ -32,7 +32,8 @@ kvorum_library(node HEADERS kvorum_node_headers
     backup/backup_time.cc backup/flush_records.cc backup/snapshot_readers.cc
     acl/access.cc acl/client_line.cc
     audit/audit_arguments.cc audit/audit_event.cc audit/audit_log.cc
-    push/cluster_subscribers.cc push/far_messages.cc push/key_watchers.cc push/monitors.cc
+    push/cluster_subscribers.cc push/far_messages.cc push/key_watchers.cc
+    push/message_inbox.cc push/message_outbox.cc push/monitors.cc
     push/notifications.cc push/pubsub.cc push/subscriber_feed.cc push/subscriber_log.cc
     push/tracking.cc
     capacity/memory_guard.cc capacity/room.cc capacity/save_points.cc capacity/use_exchange.cc

@@ -194,7 +194,7 @@ void Node::EndTurn(Now time) {
   TendPeers();
   parts_->file_edits.Tend();
   parts_->replicas.Tend(parts_->neighbours.Retired());
-  parts_->notifications.Deliver();
+  parts_->notifications.Deliver(caught_up());
   parts_->waiter_link.Send();
   parts_->guests.SendReplies();
   parts_->commit_notices.Tend(parts_->blocked.has_readers() ||
@@ -271,7 +271,7 @@ Micros Node::NextWakeup() const {
        parts_->blocked.NextDeadline(), parts_->waiter_queues.NextDeadline(),
        parts_->waits.NextDeadline(), parts_->pause.until(), parts_->leader.step_down_until(),
        parts_->gossip.NextTelling(), parts_->auto_members.NextWakeup(), parts_->search.NextWakeup(),
-       parts_->batches.HeldUntil(), parts_->notifications.subscribers().NextWakeup(),
+       parts_->batches.HeldUntil(), parts_->notifications.NextWakeup(),
        parts_->slot_sender.NextWakeup(), parts_->audit.NextWakeup(),
        parts_->sessions.scheduler().NextWakeup(), parts_->room.NextWakeup(),
        parts_->warm_up.is_sending() ? periodic_at_ : std::numeric_limits<Micros>::max()});
@@ -419,7 +419,7 @@ bool Node::HasHandedOver() const {
 
 bool Node::Drained() const {
   return HasHandedOver() && parts_->batches.empty() && parts_->reads.empty() &&
-         parts_->key_transfers.empty() &&
+         parts_->key_transfers.empty() && !parts_->notifications.outbox().IsSending() &&
          parts_->carrier.pending() + parts_->relay.pending() == 0 &&
          !parts_->sessions.has_dirty() && parts_->sessions.scheduler().empty();
 }

@@ -91,6 +91,10 @@ struct Node::PeerHandlers {
     if (!own_group) published.seen = Index();
     parts.notifications.pubsub().Publish(std::move(published));
   }
+  void operator()(NumberedMessage& numbered) {
+    parts.notifications.OnMessage(from, std::move(numbered));
+  }
+  void operator()(const MessageReceipt& receipt) { parts.notifications.OnReceipt(from, receipt); }
   void operator()(const SubscriberQuery& query) {
     parts.notifications.subscribers().OnQuery(from, query);
   }
@@ -168,6 +172,7 @@ void Node::OnLinkReset(NodeId peer) {
   parts_->relay.OnLinkReset(peer);
   parts_->relay_host.OnLinkReset(peer);
   parts_->notifications.subscribers().OnLinkReset(peer);
+  parts_->notifications.outbox().OnLinkReset(peer);
 }
 
 }  // namespace kvorum::server

@@ -30,6 +30,20 @@ TEST_F(FarMessagesTest, EachEntryIsDeliveredOnceAndInOrder) {
   EXPECT_TRUE(Receive(9, store::GroupRecord::VersionOf(1, Index(2))));
 }
 
+TEST_F(FarMessagesTest, ALateMessageIsOvertakenUnlessItWasRepeated) {
+  const auto receive = [&](uint64_t from, uint64_t entry, uint32_t ordinal, Use use) {
+    const auto message = group.at(1).node().notifications().far().Receive(
+        NodeId(from), Branch(7), {Branch(7), Term(from), use, {Index(entry)}, ordinal});
+    return std::string(!message ? "dropped" : message->is_overtaken ? "overtaken" : "delivered");
+  };
+  EXPECT_EQ(receive(4, 10, 1, Use::kFirst), "delivered");
+  EXPECT_EQ(receive(5, 10, 1, Use::kRepeated), "dropped");
+  EXPECT_EQ(receive(5, 10, 2, Use::kRepeated), "delivered");
+  EXPECT_EQ(receive(5, 12, 1, Use::kFirst), "delivered");
+  EXPECT_EQ(receive(4, 10, 2, Use::kFirst), "dropped");
+  EXPECT_EQ(receive(4, 11, 1, Use::kFirst), "overtaken");
+}
+
 TEST_F(FarMessagesTest, ANewProcessTakesNoRepeats) {
   EXPECT_FALSE(Receive(5, Index(10), Use::kRepeated));
 }

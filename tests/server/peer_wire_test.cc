@@ -198,6 +198,21 @@ TEST(PeerWire, PagesOfUsesHaveTheseBytes) {
               "\x30\1\1\2\3\4\5\6\7\1\1\2\3\1\6\0\0\0\0\0\0\0\4\0\0\0\1\5\0"s);
 }
 
+TEST(PeerWire, NumberedMessagesHaveTheseBytes) {
+  using namespace std::string_literals;
+  const auto eight = [](char low) { return low + std::string(7, '\0'); };
+  const MessageStream stream{NodeId(1), 7, NodeId(2)};
+  const auto expect = [&](NumberedMessage::Body body, const std::string& content) {
+    ExpectBytes(NumberedMessage{stream, 3, 4, 5, 6, Branch(9), std::move(body)},
+                "\x33\1\2" + eight(7) + "\3\4\5\6" + eight(9) + content);
+  };
+  expect({}, "\0"s);
+  expect(Published{Index(5), true, "x", "y"}, "\1\6\5\1\1x\1y");
+  expect(EntryMessage{.shard = Branch(8), .ordinal = 3}, "\2\3\x22" + eight(8) + "\0\0\6\0\0\0\0"s);
+  expect(MissedSlot{300}, "\3\xac\2");
+  ExpectBytes(MessageReceipt{stream, 3}, "\x34\1\2" + eight(7) + "\3");
+}
+
 TEST(PeerWire, AChannelTakesMessagesHoweverTheyArrive) {
   Rng rng(21);
   for (int round = 0; round < 20; ++round) {

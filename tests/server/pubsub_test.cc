@@ -13,7 +13,7 @@ namespace {
 
 class Messages : public ::testing::Test {
  protected:
-  Messages() { pubsub_.Subscribe(session_, Subject::kChannel, "c"); }
+  Messages() { pubsub_.Subscribe(session_, Subject::kChannel, "c", Now()); }
   ~Messages() override { pubsub_.UnsubscribeAll(session_); }
 
   static Published Of(uint64_t seen, std::string text) {

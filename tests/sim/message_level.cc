@@ -104,6 +104,8 @@ struct MessageLevel {
   Level operator()(const server::EntryMessage& one) const {
     return one.message.origin ? store::kSlotEpochLevel : store::kOneServerLevel;
   }
+  Level operator()(const server::NumberedMessage&) const { return store::kNumberedMessagesLevel; }
+  Level operator()(const server::MessageReceipt&) const { return store::kNumberedMessagesLevel; }
   Level operator()(const server::SubscriberQuery&) const { return store::kOneServerLevel; }
   Level operator()(const server::SubscriberReport&) const { return store::kOneServerLevel; }
   Level operator()(const server::Fence&) const { return store::kFencedRelayLevel; }

@@ -33,7 +33,8 @@ size_t BulkBytes(const server::PeerMessage& message) {
     for (const server::ForwardedCommand& command : forward->commands) {
       for (const std::string& argument : command.argv) bytes += argument.size();
     }
-  } else if (std::holds_alternative<server::SubscriberQuery>(message)) {
+  } else if (std::holds_alternative<server::SubscriberQuery>(message) ||
+             std::holds_alternative<server::MessageReceipt>(message)) {
     return 0;
   } else if (const auto* report = std::get_if<server::SubscriberReport>(&message)) {
     bytes += report->counts.size();

@@ -13,7 +13,8 @@ std::vector<Scenario> AllScenarios() {
         MembershipScenarios(), ReadScenarios(),      UpgradeScenarios(),     TimeScenarios(),
         WaitingScenarios(),    WorkScenarios(),      UserScenarios(),        ReplicaScenarios(),
         PipelineScenarios(),   TimeoutScenarios(),   ShardScenarios(),       LogScenarios(),
-        SlowScenarios(),       MigrationScenarios(), MemoryScenarios(),      CaptureScenarios()}) {
+        SlowScenarios(),       MigrationScenarios(), MemoryScenarios(),      CaptureScenarios(),
+        SubscriberScenarios()}) {
     all.insert(all.end(), group.begin(), group.end());
   }
   std::sort(all.begin(), all.end(),

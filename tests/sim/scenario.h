@@ -35,6 +35,7 @@ std::span<const Scenario> PipelineScenarios();
 std::span<const Scenario> ReadScenarios();
 std::span<const Scenario> ReplicaScenarios();
 std::span<const Scenario> ShardScenarios();
+std::span<const Scenario> SubscriberScenarios();
 std::span<const Scenario> UpgradeScenarios();
 std::span<const Scenario> TimeScenarios();
 std::span<const Scenario> TimeoutScenarios();

@@ -287,19 +287,20 @@ class MovingPublisher {
     Publish(source_, "m1");
     lab_.Run(100'000);
   }
-  void PublishAcrossTheMove(size_t via = ThreeShards::kLow) {
-    Publish(source_, "m2");
+  void PublishAcrossTheMove(size_t via = ThreeShards::kLow, const std::string& key = "{b}") {
+    Publish(source_, "m2", key);
     if (via != ThreeShards::kLow) shards_.Move(ThreeShards::kLow, via, kSlotOfB);
     shards_.Move(via, ThreeShards::kHigh, kSlotOfB);
     Publish(target_, "m3");
     lab_.Run(20'000);
   }
-  void ExpectInTheEnd(const Talker::Words& expected) {
+  void ExpectInTheEnd(const Talker::Words& expected, bool is_disconnected = false) {
     lab_.network().Heal();
     lab_.Run(500'000);
     std::vector<std::string> texts = BulksIn(heard_);
     std::erase_if(texts, [](const std::string& word) { return word.size() != 2; });
     lab_.Expect(texts == expected, "the messages in order, not: " + heard_);
+    lab_.Expect(subscriber_->closed() == is_disconnected, "a disconnect only for a lost message");
   }
 
   void Publish(NodeId at, const std::string& text, const std::string& key = "{b}") {
@@ -343,22 +344,32 @@ void ScriptMessagesPassAWaitingOne(Lab& lab) {
   publisher.ExpectInTheEnd({"m1", "m2", "m3", "p1"});
 }
 
-// A follower of the target gets the entry of m3 before any copy of m2. Another slot's message is
-// just as late, but nothing has overtaken it.
-template <size_t Via>
+// The receiver misses it if it is a repeat.
+bool Spoil(server::PeerMessage& message) {
+  using Use = server::EntryMessage::Use;
+  auto* const numbered = std::get_if<server::NumberedMessage>(&message);
+  auto* const one =
+      numbered == nullptr ? nullptr : std::get_if<server::EntryMessage>(&numbered->body);
+  if (one != nullptr && one->use != Use::kFirst) *one = {Branch(1), {}, Use::kExpired, {}, 1};
+  return true;
+}
+
+// A follower of the target gets the entry of m3 before any copy of m2. If m2 is of another slot,
+// nothing has overtaken it.
+template <size_t Via, bool kSameSlot = true>
 void OvertakenScriptMessageIsDropped(Lab& lab) {
   MovingPublisher publisher(lab);
   const NodeId late = publisher.FollowersOf(publisher.target())[0];
   publisher.BeginWithSubscriberAt(late);
   lab.network().Clog(publisher.source(), late);
-  lab.Tap([late, source = publisher.source()](NodeId from, NodeId to, const auto& message) {
-    return from == source || to != late || !std::holds_alternative<server::EntryMessage>(message);
+  lab.Tap([late](NodeId /*from*/, NodeId to, server::PeerMessage& message) {
+    return to != late || Spoil(message);
   });
-  publisher.Publish(publisher.source(), "c1", "{c}");
-  publisher.PublishAcrossTheMove(Via);
+  publisher.PublishAcrossTheMove(Via, kSameSlot ? "{b}" : "{c}");
   lab.Run(200'000);
   lab.Untap();
-  publisher.ExpectInTheEnd({"m1", "m3", "c1"});
+  if (!kSameSlot) return publisher.ExpectInTheEnd({"m1", "m3", "m2"});
+  publisher.ExpectInTheEnd({"m1", "m3"}, /*is_disconnected=*/true);
 }
 
 // As after a restart, a follower of the source lags, and has missed the target's repeats.
@@ -367,13 +378,12 @@ void OvertakenMessageOfTheOwnLogIsDropped(Lab& lab) {
   const NodeId late = publisher.FollowersOf(publisher.source())[0];
   publisher.BeginWithSubscriberAt(late);
   lab.network().Cut(publisher.source(), late);
-  lab.Tap([late](NodeId /*from*/, NodeId to, const auto& message) {
-    const auto* const one = std::get_if<server::EntryMessage>(&message);
-    return to != late || one == nullptr || one->use == server::EntryMessage::Use::kFirst;
+  lab.Tap([late](NodeId /*from*/, NodeId to, server::PeerMessage& message) {
+    return to != late || Spoil(message);
   });
   publisher.PublishAcrossTheMove();
   lab.Untap();
-  publisher.ExpectInTheEnd({"m1", "m3"});
+  publisher.ExpectInTheEnd({"m1", "m3"}, /*is_disconnected=*/true);
 }
 
 void SetClocks(Lab& lab, NodeId id, UnixMs ahead_ms) {
@@ -446,9 +456,10 @@ constexpr Scenario kScenarios[] = {
     {267, "messages of scripts keep their order when their slot moves",
      ScriptMessagesKeepTheirOrder},
     {267, "they pass a message that waits for the log", ScriptMessagesPassAWaitingOne},
-    {267, "one that has been overtaken is dropped",
+    {267, "one that has been overtaken disconnects its subscribers",
      OvertakenScriptMessageIsDropped<ThreeShards::kLow>},
     {267, "also after two moves", OvertakenScriptMessageIsDropped<ThreeShards::kEmpty>},
+    {267, "but not one of another slot", OvertakenScriptMessageIsDropped<ThreeShards::kLow, false>},
     {267, "also if it is from the node's own log", OvertakenMessageOfTheOwnLogIsDropped},
     {268, "an answer to an earlier run does not end a handover", OldAnswerEndsNoHandover},
     {269, "the target's leader cannot commit the last piece", TargetLosesItsLastPiece},

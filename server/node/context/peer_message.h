@@ -114,6 +114,10 @@ struct Published {
   bool far_event = false;     // a keyspace event of another shard, for standalone clients only
   // Set for the PUBLISH of a script with keys. Only an EntryMessage carries it to other nodes.
   std::optional<SlotEpoch> origin = std::nullopt;
+  // These stay on this node. Clients that have subscribed after `at` do not get the message. If a
+  // later message has overtaken it, the others are disconnected instead.
+  Now at{INT64_MAX, INT64_MAX};
+  bool is_overtaken = false;
 };
 
 // A node's report for a full cache (server/node/capacity/use_exchange.h).
@@ -310,6 +314,38 @@ struct EntryMessage {
   Term term;  // in which the sender has led
   Use use = Use::kFirst;
   Published message{};
+  uint32_t ordinal = 0;  // among the messages of its entry, from 1. Only a NumberedMessage has it
+};
+
+// The sender has acknowledged SPUBLISH for a slot that it has lost, and has not told the receiver.
+struct MissedSlot {
+  uint16_t slot = 0;
+};
+
+// The numbered messages from one process to one node. A third node passes them on as they are.
+struct MessageStream {
+  NodeId sender;
+  uint64_t start = 0;
+  NodeId receiver;
+};
+
+// A message for subscribers that is repeated until it is confirmed
+// (server/node/push/message_outbox.h). Without a body, it only asks for a receipt.
+struct NumberedMessage {
+  using Body = std::variant<std::monostate, Published, EntryMessage, MissedSlot>;
+
+  MessageStream stream{};
+  uint64_t first = 0;  // the sender no longer has the numbers below
+  // The age of the newest message that it has dropped without a receipt, plus 1. 0: none.
+  uint64_t lost_age_us = 0;
+  uint64_t number = 0;
+  uint64_t age_us = 0;
+  Branch shard{};  // the sender's, when the message was published
+  Body body{};
+};
+struct MessageReceipt {
+  MessageStream stream;
+  uint64_t next = 0;
 };
 
 // The operator's newest order about the feature level (server/node/cluster/feature_teller.h).
@@ -406,6 +442,6 @@ using PeerMessage =
                  RivalAddress, SnapshotNotice, LinkProbe, SubscriberQuery, SubscriberReport,
                  EntryMessage, UpgradeHold, LastBackup, SlotPiece, SlotAck, MemoryOverhead, Waiters,
                  WaiterCalls, ClientQuery, ClientAnswer, CommitWish, CommitNotice, UseQuery,
-                 UseAnswer>;
+                 UseAnswer, NumberedMessage, MessageReceipt>;
 
 }  // namespace kvorum::server

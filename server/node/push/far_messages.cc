@@ -11,6 +11,7 @@ namespace kvorum::server {
 
 namespace {
 
+using Scope = MessageOutbox::Scope;
 using Use = EntryMessage::Use;
 
 constexpr UnixMs kRepeatedForMs = 5'000;
@@ -47,7 +48,7 @@ EntryMessage FarMessages::OfEntry(const Published& message) const {
 }
 
 // A node whose level is unknown gets nothing: it could not recognize a repeat of the older form.
-void FarMessages::Send(NodeId to, EntryMessage message) {
+void FarMessages::SendPlain(NodeId to, EntryMessage message) {
   const std::optional<store::FeatureLevel> level = groups_.LevelAt(to);
   const bool is_older = around_.machine().feature_level() < store::kOneServerLevel ||
                         (level && *level < store::kOneServerLevel);
@@ -61,26 +62,44 @@ void FarMessages::Send(NodeId to, EntryMessage message) {
   around_.wire().SendToPeer(to, std::move(plain));
 }
 
+void FarMessages::Send(const std::set<NodeId>& nodes, const EntryMessage& message, Scope scope) {
+  std::vector<NodeId> numbered;
+  for (const NodeId id : nodes)
+    outbox_.IsOlder(id) ? SendPlain(id, message) : numbered.push_back(id);
+  outbox_.Send(message, numbered, scope);
+}
+
 void FarMessages::SendToOtherShards(const EntryMessage& message) {
   FollowSplit();
-  for (const NodeId id : ownership_.RemoteNodes()) Send(id, message);
+  Send(ownership_.RemoteNodes(), message, Scope::kOtherShards);
   const std::optional<store::GroupRecord>& new_shard = ownership_.new_shard();
   if (!new_shard || message.use != Use::kFirst || withheld_bytes_ >= kPublishedBytes) return;
   founders_.clear();
-  for (const auto& [id, address] : new_shard->members) founders_.push_back(id);
+  for (const auto& [id, address] : new_shard->members) founders_.insert(id);
   withheld_.push_back(message);
   withheld_bytes_ += BytesOf(message);
 }
 
 void FarMessages::SendMessage(const Published& message) {
+  const store::GroupRecord& own = ownership_.own_shard();
+  const Index entry = store::GroupRecord::VersionOf(own.generation(), message.seen);
+  last_ = {entry, entry == last_.first ? last_.second + 1 : 1};
+  passed_[{own.branch, false}].logged = entry;
   if (!ownership_.HasShardRecord()) return;
   EntryMessage one = OfEntry(message);
+  one.ordinal = last_.second;
+  one.message.at = around_.now();
   if (ownership_.IsShardedForExecution() && HasProposed(message.seen)) {
     RepeatAfterAdoption();
     RepeatOnce(one.term);
     SendToOtherShards(one);
   }
   recent_.Add(around_.machine().log_time(), std::move(one));
+}
+
+void FarMessages::LoseMessages() {
+  if (!HasProposed(around_.machine().applied())) return;
+  for (const NodeId id : ownership_.RemoteNodes()) outbox_.Lose(id);
 }
 
 void FarMessages::Recent::Add(UnixMs time, EntryMessage message) {
@@ -121,13 +140,12 @@ void FarMessages::RepeatAfterAdoption() {
   const Recent received = std::exchange(received_, {});
   Index& of_source = passed_[{cut_.first, false}].entry;
   of_source = std::max(of_source, cut_.second);
-  for (const NodeId id : nodes) {
-    for (const auto& [time, one] : received.messages) {
-      if (around_.member().log_time() - time <= kRepeatedForMs) Send(id, one);
-    }
-    for (const auto& [origin, passed] : passed_) {
-      if (!origin.second) Send(id, {origin.first, core.term(), Use::kExpired, {passed.entry}});
-    }
+  for (const auto& [time, one] : received.messages) {
+    if (around_.member().log_time() - time <= kRepeatedForMs) Send(nodes, one, Scope::kNamed);
+  }
+  for (const auto& [origin, passed] : passed_) {
+    if (origin.second || passed.entry == Index()) continue;
+    Send(nodes, {origin.first, core.term(), Use::kExpired, {passed.entry}}, Scope::kNamed);
   }
 }
 
@@ -149,34 +167,70 @@ std::optional<Published> FarMessages::Receive(NodeId from, Branch sender_shard,
     return std::nullopt;
   }
   Passed& passed = passed_[{arrived.shard, arrived.message.far_event}];
-  const std::pair sender(from, arrived.term);
-  if (entry < passed.entry || (entry == passed.entry && sender != passed.sender))
+  if (!(arrived.ordinal == 0 ? TakePlain(passed, from, arrived) : TakeNumbered(passed, arrived)))
     return std::nullopt;
-  passed.entry = entry;
-  passed.sender = sender;
-  // Before that, this node may have had the message from a log, or in an earlier process.
-  passed.takes_repeats |= arrived.use == Use::kFirst;
-  if (arrived.use == Use::kExpired || !passed.takes_repeats) return std::nullopt;
-  if (!arrived.message.far_event) received_.Add(around_.member().log_time(), arrived);
+  if (!arrived.message.far_event && !arrived.message.is_overtaken)
+    received_.Add(around_.member().log_time(), arrived);
   arrived.message.seen = inherited_;
   return std::move(arrived.message);
 }
 
+bool FarMessages::TakePlain(Passed& passed, NodeId from, const EntryMessage& arrived) {
+  const Index entry = arrived.message.seen;
+  const std::pair sender(from, arrived.term);
+  if (entry < passed.entry || (entry == passed.entry && sender != passed.sender)) return false;
+  passed.entry = entry;
+  passed.sender = sender;
+  // Before that, this node may have had the message from a log, or in an earlier process.
+  passed.takes_repeats |= arrived.use == Use::kFirst;
+  if (arrived.use == Use::kExpired || !passed.takes_repeats) return false;
+  passed.delivered = std::max(passed.delivered, Place(entry, UINT32_MAX));
+  if (arrived.use == Use::kRepeated) passed.Repeated({entry, 0});
+  return true;
+}
+
+// The proposer's copy comes exactly once. So unless it was repeated, it is new, however late it is.
+bool FarMessages::TakeNumbered(Passed& passed, EntryMessage& arrived) const {
+  const Place place(arrived.message.seen, arrived.ordinal);
+  const bool is_first = arrived.use == Use::kFirst;
+  // A node of a new shard may have yet to apply the entries before the split.
+  const bool may_be_logged = !is_first && arrived.shard == ownership_.own_shard().branch;
+  if (arrived.use == Use::kExpired || may_be_logged || place.first <= passed.logged) return false;
+  if (place <= passed.delivered) {
+    arrived.message.is_overtaken = true;
+    return is_first && passed.repeated.erase(place) == 0 &&
+           !passed.repeated.contains({place.first, 0});
+  }
+  passed.delivered = place;
+  if (passed.entry < place.first) passed.sender = {};
+  passed.entry = std::max(passed.entry, place.first);
+  if (!is_first) passed.Repeated(place);
+  return true;
+}
+
+void FarMessages::Passed::Repeated(Place place) {
+  constexpr size_t kMost = 16'384;  // more than a leader repeats
+  repeated.insert(place);
+  if (repeated.size() > kMost) repeated.erase(repeated.begin());
+}
+
 void FarMessages::FollowSplit() {
   if (withheld_.empty() || ownership_.new_shard()) return;
-  withheld_bytes_ = 0;
-  for (const EntryMessage& message : std::exchange(withheld_, {})) {
-    for (const NodeId id : founders_) {
-      if (!ownership_.own_shard().members.contains(id)) Send(id, message);
-    }
-  }
+  // When a first split has failed, the shard has no record.
+  std::erase_if(founders_, [this](NodeId id) {
+    return !ownership_.IsShardedForExecution() || ownership_.own_shard().members.contains(id);
+  });
+  for (const EntryMessage& message : std::exchange(withheld_, {}))
+    Send(founders_, message, Scope::kNamed);
+  if (std::exchange(withheld_bytes_, 0) < kPublishedBytes) return;
+  for (const NodeId id : founders_) outbox_.Lose(id);
 }
 
 void FarMessages::SendEvent(const Published& event) {
   if (!has_listeners() || !HasProposed(event.seen)) return;
   EntryMessage one = OfEntry(event);
   one.message.far_event = true;
-  for (const NodeId id : groups_.event_listeners()) Send(id, one);
+  for (const NodeId id : groups_.event_listeners()) SendPlain(id, one);
 }
 
 void FarMessages::SendToListeners(Published event) {

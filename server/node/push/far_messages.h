@@ -8,8 +8,8 @@
 // the entries that it has passed.
 //
 // A shard that has adopted slots could overtake their former owner. So its leader first repeats the
-// recent messages of the other shards in the same way. A node can miss the repeats, and then PubSub
-// drops the messages that have been overtaken.
+// recent messages of the other shards in the same way. A node can miss the repeats. It then drops
+// the messages that have been overtaken, and disconnects their subscribers.
 #pragma once
 
 #include <deque>
@@ -18,6 +18,7 @@
 #include <set>
 #include <vector>
 
+#include "server/node/push/message_outbox.h"
 #include "server/node/topology/shard_map_cache.h"
 #include "server/node/topology/slot_ownership.h"
 
@@ -26,14 +27,17 @@ namespace kvorum::server {
 // The node's thread.
 class FarMessages {
  public:
-  FarMessages(Surroundings& around, const SlotOwnership& ownership, const ShardMapCache& groups)
-      : around_(around), ownership_(ownership), groups_(groups) {}
+  FarMessages(Surroundings& around, const SlotOwnership& ownership, const ShardMapCache& groups,
+              MessageOutbox& outbox)
+      : around_(around), ownership_(ownership), groups_(groups), outbox_(outbox) {}
 
   // Call it when the leader changes.
   void FollowLeadership();
   // Call these while the entry `message.seen` is applied.
   void SendMessage(const Published& message);
   void SendEvent(const Published& event);
+  // The entry that was just applied has published more than the change feed holds.
+  void LoseMessages();
   // For an event that no entry has caused.
   void SendToListeners(Published event);
   // Call it once a turn.
@@ -52,22 +56,42 @@ class FarMessages {
     void Add(UnixMs time, EntryMessage message);
   };
 
+  // An entry, and EntryMessage::ordinal.
+  using Place = std::pair<Index, uint32_t>;
+  struct Passed {
+    // For the older form: the newest entry that has arrived, and who may send its other messages.
+    Index entry;
+    std::pair<NodeId, Term> sender;
+    bool takes_repeats = false;
+
+    Place delivered;           // the newest
+    Index logged;              // this node has had the messages up to there from its own log
+    std::set<Place> repeated;  // delivered, but the proposer's copy may still come
+
+    void Repeated(Place place);
+  };
+
   [[nodiscard]] bool HasProposed(Index index) const;
   [[nodiscard]] EntryMessage OfEntry(const Published& message) const;
   [[nodiscard]] bool HasRoom(NodeId to) const;
-  void Send(NodeId to, EntryMessage message);
+  void SendPlain(NodeId to, EntryMessage message);
+  void Send(const std::set<NodeId>& nodes, const EntryMessage& message, MessageOutbox::Scope scope);
   void SendToOtherShards(const EntryMessage& message);
   void RepeatAfterAdoption();
   void RepeatOnce(Term term);
   void FollowSplit();
+  static bool TakePlain(Passed& passed, NodeId from, const EntryMessage& arrived);
+  bool TakeNumbered(Passed& passed, EntryMessage& arrived) const;
 
   Surroundings& around_;
   const SlotOwnership& ownership_;
   const ShardMapCache& groups_;
+  MessageOutbox& outbox_;
+  Place last_;            // of this shard's log
   std::deque<Term> led_;  // the last terms in which this process has led
   // During a split, the nodes of the new shard get no entries. If it fails, they get them all. So
   // their messages wait for its outcome.
-  std::vector<NodeId> founders_;
+  std::set<NodeId> founders_;
   std::vector<EntryMessage> withheld_;
   size_t withheld_bytes_ = 0;
 
@@ -80,12 +104,6 @@ class FarMessages {
   size_t slots_ = store::kSlots;
   Term repeated_in_;
 
-  // The newest entry that has arrived, and who may send its other messages.
-  struct Passed {
-    Index entry;
-    std::pair<NodeId, Term> sender;
-    bool takes_repeats = false;
-  };
   std::map<std::pair<Branch, bool>, Passed> passed_;  // by shard and Published::far_event
   Index inherited_;  // a shard that was split from this one has seen the messages up to this entry
 };

@@ -12,13 +12,18 @@ namespace kvorum::server {
 
 Notifications::Notifications(Surroundings& around, const SlotOwnership& ownership,
                              const Neighbours& neighbours, const ShardMapCache& groups,
-                             const Liveness& liveness, Sessions& sessions, uint64_t start)
+                             const Liveness& liveness, Sessions& sessions, NodeCounters& count,
+                             uint64_t start)
     : around_(around),
       ownership_(ownership),
       neighbours_(neighbours),
+      groups_(groups),
       sessions_(sessions),
+      gap_disconnections_(count.gap_disconnections),
       subscribers_(around, ownership, groups, liveness, sessions, pubsub_, start),
-      far_(around, ownership, groups),
+      outbox_(around, ownership, groups, liveness, count.buffered_message_bytes, start),
+      inbox_(around),
+      far_(around, ownership, groups, outbox_),
       tracking_([&sessions](uint64_t id) { return sessions.FindClient(id); },
                 [&sessions](Session& session, std::string_view bytes) {
                   sessions.Push(session, bytes);
@@ -32,31 +37,80 @@ void Notifications::Start() {
 // ---- messages -----------------------------------------------------------------------------------
 
 size_t Notifications::Publish(const Session& publisher, Published message) {
-  const bool all_groups = !message.shard;
+  const auto scope = message.shard ? MessageOutbox::Scope::kOwnShard : MessageOutbox::Scope::kAll;
   return Publish(std::max(around_.machine().applied(), publisher.last_write), std::move(message),
-                 all_groups);
+                 scope);
 }
 
 // `seen`: the newest entry that its receivers must find applied.
-size_t Notifications::Publish(Index seen, Published message, bool all_groups) {
+size_t Notifications::Publish(Index seen, Published message, MessageOutbox::Scope scope) {
   message.seen = seen;
-  for (const NodeId peer :
-       all_groups ? neighbours_.ConnectedInAllGroups() : neighbours_.ConnectedPeers()) {
-    Send(peer, message);
-  }
+  outbox_.Publish(message, scope);
   return pubsub_.Publish(std::move(message));
 }
 
-// At most once: if a node's link is full, it misses messages, like a slow client.
-void Notifications::Send(NodeId to, const Published& message) {
-  if (around_.wire().QueuedBytes(to) < kPublishedBytes) around_.wire().SendToPeer(to, message);
+void Notifications::OnMessage(NodeId from, NumberedMessage message) {
+  const MessageStream stream = message.stream;
+  if (stream.receiver != around_.config().node_id) {
+    if (from == stream.sender) PassOn(stream.receiver, std::move(message));
+    return;
+  }
+  const MessageInbox::Arrival arrival = inbox_.Receive(from, message);
+  if (arrival.gap_until) {
+    DisconnectSubscribersAt(
+        *arrival.gap_until, std::nullopt,
+        "node " + std::to_string(stream.sender.value()) + " no longer has messages for this node");
+  }
+  if (!arrival.published_at) return;
+  if (auto* const published = std::get_if<Published>(&message.body)) {
+    if (message.shard != groups_.branch()) published->seen = Index();
+    published->at = *arrival.published_at;
+    pubsub_.Publish(std::move(*published));
+  } else if (auto* const of_entry = std::get_if<EntryMessage>(&message.body)) {
+    of_entry->message.at = *arrival.published_at;
+    if (auto next = far_.Receive(stream.sender, message.shard, std::move(*of_entry)))
+      pubsub_.Publish(std::move(*next));
+  } else {
+    DisconnectSubscribersAt(*arrival.published_at, std::get<MissedSlot>(message.body).slot,
+                            "messages have gone to the former owner of a slot");
+  }
 }
 
-void Notifications::Deliver() {
+void Notifications::OnReceipt(NodeId from, const MessageReceipt& receipt) {
+  if (receipt.stream.sender == around_.config().node_id) return outbox_.OnReceipt(from, receipt);
+  if (from == receipt.stream.receiver) PassOn(receipt.stream.sender, receipt);
+}
+
+// As the third node. The sender repeats what is lost here.
+void Notifications::PassOn(NodeId to, PeerMessage message) {
+  PeerWire& wire = around_.wire();
+  if (wire.IsConnected(to) && wire.QueuedBytes(to) < kPublishedBytes)
+    wire.SendToPeer(to, std::move(message));
+}
+
+void Notifications::Deliver(bool caught_up) {
   far_.Tend();
+  outbox_.Tend(caught_up);
+  inbox_.Tend();
   pubsub_.Flush(around_.machine().applied(), [this](Session& session, std::string_view bytes) {
-    sessions_.Push(session, bytes);
+    if (!bytes.empty()) return sessions_.Push(session, bytes);
+    if (!outbox_.IsOlder(around_.config().node_id))
+      Disconnect(session, "a message of a script has come after a later one");
   });
+}
+
+void Notifications::DisconnectSubscribersAt(Now time, std::optional<uint16_t> slot,
+                                            std::string_view why) {
+  for (Session* const subscriber : pubsub_.SubscribersAt(time, slot)) Disconnect(*subscriber, why);
+}
+
+// Clients take a lost connection for lost messages, and recover.
+void Notifications::Disconnect(Session& subscriber, std::string_view why) {
+  if (subscriber.killed()) return;
+  gap_disconnections_.Add();
+  around_.host().LogRarely(Host::Nuisance::kDroppedMessages,
+                           "Closing subscribers: " + std::string(why));
+  sessions_.Close(subscriber, Closing::kNow);
 }
 
 void Notifications::TellSwitch(NodeId from, NodeId to) {
@@ -139,22 +193,19 @@ void Notifications::FollowHandover(const raft::Entry& entry) {
   }
 }
 
-// Clients take a lost connection for lost messages, and recover.
 void Notifications::DisconnectIfDropped() {
   const store::ChangeFeed::Dropped dropped = around_.machine().changes().TakeDropped();
   const bool lost_events = dropped.events && around_.machine().settings().Get(
                                                  store::Setting::kNotifyKeyspaceEvents) != 0;
   if (!dropped.messages && !lost_events) return;
-  for (const auto& [id, session] : sessions_.all()) {
-    if (session->closed() || session->SubscriptionCount() == 0) continue;
-    around_.host().LogRarely(Host::Nuisance::kDroppedMessages,
-                             "Closing subscribers: one log entry made too many messages or events");
-    sessions_.Close(*session, Closing::kNow);
-  }
+  if (dropped.messages) far_.LoseMessages();
+  DisconnectSubscribersAt(around_.now(), std::nullopt,
+                          "one log entry made too many messages or events");
 }
 
 void Notifications::Divided() {
-  StateReplaced();
+  ForgetChanges();
+  outbox_.ReportLostSlots();
   for (const auto& [id, session] : sessions_.all()) {
     const auto& channels = session->subscriptions[static_cast<size_t>(Subject::kShardChannel)];
     for (const std::string& channel : std::vector(channels.begin(), channels.end())) {
@@ -172,6 +223,13 @@ void Notifications::Divided() {
 }
 
 void Notifications::StateReplaced() {
+  ForgetChanges();
+  if (outbox_.IsOlder(around_.config().node_id)) return;
+  DisconnectSubscribersAt(around_.now(), std::nullopt,
+                          "a snapshot has replaced entries with their messages and events");
+}
+
+void Notifications::ForgetChanges() {
   tracking_.InvalidateAll();
   watchers_.BreakAll();
 }
@@ -208,7 +266,7 @@ void Notifications::TellMisses() {
     for (Published& message :
          MessagesOf(miss.database, std::move(miss.key), store::events::kKeymiss)) {
       far_.SendToListeners(message);
-      Publish(machine.applied(), std::move(message), /*all_groups=*/false);
+      Publish(machine.applied(), std::move(message), MessageOutbox::Scope::kOwnShard);
     }
   }
 }

@@ -8,6 +8,8 @@
 // are served by their own node, whichever node leads.
 #pragma once
 
+#include <algorithm>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -17,6 +19,8 @@
 #include "server/node/push/far_messages.h"
 #include "server/node/push/handover_events.h"
 #include "server/node/push/key_watchers.h"
+#include "server/node/push/message_inbox.h"
+#include "server/node/push/message_outbox.h"
 #include "server/node/push/monitors.h"
 #include "server/node/push/pubsub.h"
 #include "server/node/push/tracking.h"
@@ -31,7 +35,7 @@ class Notifications {
  public:
   Notifications(Surroundings& around, const SlotOwnership& ownership, const Neighbours& neighbours,
                 const ShardMapCache& groups, const Liveness& liveness, Sessions& sessions,
-                uint64_t start);
+                NodeCounters& count, uint64_t start);
   // Call it once, before the first turn.
   void Start();
 
@@ -43,13 +47,19 @@ class Notifications {
   [[nodiscard]] Monitors& monitors() { return monitors_; }
   [[nodiscard]] const Monitors& monitors() const { return monitors_; }
   [[nodiscard]] FarMessages& far() { return far_; }
+  [[nodiscard]] MessageOutbox& outbox() { return outbox_; }
   [[nodiscard]] KeyWatchers& watchers() { return watchers_; }
 
   // ---- messages --------------------------------------------------------------------------------
   // Sends to the subscribers of all nodes. Returns how many clients of this node get it.
   size_t Publish(const Session& publisher, Published message);
+  void OnMessage(NodeId from, NumberedMessage message);
+  void OnReceipt(NodeId from, const MessageReceipt& receipt);
   // Call it once a turn: delivers the messages that may be delivered now.
-  void Deliver();
+  void Deliver(bool caught_up);
+  [[nodiscard]] Micros NextWakeup() const {
+    return std::min({outbox_.NextWakeup(), inbox_.NextWakeup(), subscribers_.NextWakeup()});
+  }
   [[nodiscard]] bool Due() const { return pubsub_.Due(around_.machine().applied()); }
   // Tells this node's subscribers of a new leader, as Redis Sentinel does.
   void TellSwitch(NodeId from, NodeId to);
@@ -94,8 +104,11 @@ class Notifications {
  private:
   void Show(std::string_view address, uint8_t database, const store::CommandRow& row,
             store::Argv argv, int64_t at_us);
-  size_t Publish(Index seen, Published message, bool all_groups);
-  void Send(NodeId to, const Published& message);
+  size_t Publish(Index seen, Published message, MessageOutbox::Scope scope);
+  void PassOn(NodeId to, PeerMessage message);
+  void DisconnectSubscribersAt(Now time, std::optional<uint16_t> slot, std::string_view why);
+  void Disconnect(Session& subscriber, std::string_view why);
+  void ForgetChanges();
   // The messages on the key's channel and on the event's. notify-keyspace-events decides whether
   // there are both, one or none.
   [[nodiscard]] std::vector<Published> MessagesOf(uint8_t database, std::string key,
@@ -107,10 +120,14 @@ class Notifications {
   Surroundings& around_;
   const SlotOwnership& ownership_;
   const Neighbours& neighbours_;
+  const ShardMapCache& groups_;
   Sessions& sessions_;
+  Counter& gap_disconnections_;
   KeyWatchers watchers_;
   PubSub pubsub_;
   ClusterSubscribers subscribers_;
+  MessageOutbox outbox_;
+  MessageInbox inbox_;
   FarMessages far_;
   HandoverEvents handover_;
   Tracking tracking_;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "resp/reply.h"
+#include "store/keyspace/slot.h"
 #include "store/keyspace/subscriber_counts.h"
 
 namespace kvorum::server {
@@ -20,7 +21,7 @@ bool IsForEvents(const Session& session, Subject subject, std::string_view name)
 
 }  // namespace
 
-bool PubSub::Subscribe(Session& session, Subject subject, std::string_view name) {
+bool PubSub::Subscribe(Session& session, Subject subject, std::string_view name, Now now) {
   auto& own = session.subscriptions[static_cast<size_t>(subject)];
   if (!own.emplace(name).second) return false;
   auto indexed = by_name_.find({subject, name});
@@ -32,7 +33,7 @@ bool PubSub::Subscribe(Session& session, Subject subject, std::string_view name)
   }
   Subscription& subscription = indexed->second->second;
   if (subject == Subject::kPattern && !subscription.pattern) subscription.pattern.emplace(name);
-  subscription.sessions[session.id] = &session;
+  subscription.sessions[session.id] = {&session, now};
   clients_.insert(session.id);
   if (observer_) observer_(subject, name, 1);
   if (IsForEvents(session, subject, name)) {
@@ -98,6 +99,20 @@ uint64_t PubSub::Receivers(std::string_view channel, bool shard) const {
   return receivers;
 }
 
+std::vector<Session*> PubSub::SubscribersAt(Now time, std::optional<uint16_t> slot) const {
+  std::vector<Session*> sessions;
+  for (const Subject subject : store::kSubjects) {
+    if (slot && subject != Subject::kShardChannel) continue;
+    for (const auto& [position, subscription] : Of(subject)) {
+      if (slot && store::SlotOf(position.second) != *slot) continue;
+      for (const auto& [id, subscriber] : subscription.sessions) {
+        if (!subscriber.CameAfter(time)) sessions.push_back(subscriber.session);
+      }
+    }
+  }
+  return sessions;
+}
+
 Published PubSub::Take(Index applied) {
   const bool entry_first =
       !of_entries_.empty() && (messages_.empty() || messages_.front().seen > applied ||
@@ -116,8 +131,8 @@ bool PubSub::AdvanceEpoch(SlotEpoch origin) {
 
 void PubSub::Flush(Index applied, const Deliver& deliver) {
   while (Due(applied)) {
-    const Published message = Take(applied);
-    if (message.origin && !AdvanceEpoch(*message.origin)) continue;
+    Published message = Take(applied);
+    message.is_overtaken |= message.origin && !AdvanceEpoch(*message.origin);
     const Subject subject = message.shard ? Subject::kShardChannel : Subject::kChannel;
     if (const auto* exact = Find(subject, message.channel)) Hand(message, {}, *exact, deliver);
     if (message.shard) continue;
@@ -135,12 +150,14 @@ void PubSub::Hand(const Published& message, std::string_view pattern,
   const bool matched = subscription.pattern.has_value();
   // The bytes are made once for each protocol and text, not for each client.
   std::array<std::string, 4> bytes;
-  for (const auto& [id, session] : subscription.sessions) {
+  for (const auto& [id, subscriber] : subscription.sessions) {
+    Session* const session = subscriber.session;
     if (message.far_event && session->kind != PortKind::kProxy) continue;
+    if (subscriber.CameAfter(message.at)) continue;
     const bool tls = session->tls && !message.tls_text.empty();
     std::string& text =
         bytes[(session->protocol == resp::Protocol::kResp3 ? 1 : 0) + (tls ? 2 : 0)];
-    if (text.empty()) {
+    if (text.empty() && !message.is_overtaken) {
       resp::Reply reply(&text, session->protocol);
       reply.Push(matched ? 4 : 3);
       reply.Bulk(matched ? "pmessage" : message.shard ? "smessage" : "message");

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Publish and subscribe. A message is no part of the log and touches no disk. As in Redis, it
-// reaches the present subscribers at most once.
+// Publish and subscribe. A message is no part of the log and touches no disk. As in Redis, a
+// subscriber gets it once, or is disconnected.
 //
 //   PUBLISH at any node --> its own subscribers
-//                      '--> every other node, over the peer link --> their subscribers
+//                      '--> every other node (message_outbox.h) --> their subscribers
 //
 // A client that gets a message and then reads at its node finds everything that was written before.
 // For that, a message names the newest entry of the log that its publisher could have seen. A node
@@ -14,7 +14,7 @@
 // client first hears of such an entry, then gets the messages that name it.
 //
 // While a slot moves, the messages of its scripts arrive on several links and in this node's log.
-// Each names the epoch of the slot's owner, and is dropped if one of a later epoch was delivered.
+// Each names the epoch of the slot's owner, and is overtaken if one of a later epoch was delivered.
 //
 // Messages are appended to a client's output between turns. So they stand between replies, and
 // behind the reply to the client's own command.
@@ -47,7 +47,7 @@ class PubSub final : public store::SubscriberView {
   void Observe(Observer observer) { observer_ = std::move(observer); }
 
   // False: the session was subscribed already.
-  bool Subscribe(Session& session, Subject subject, std::string_view name);
+  bool Subscribe(Session& session, Subject subject, std::string_view name, Now now);
   // False: the session was not subscribed.
   bool Unsubscribe(Session& session, Subject subject, std::string_view name);
   // The client is gone, or has sent RESET.
@@ -61,13 +61,18 @@ class PubSub final : public store::SubscriberView {
   void Forked(Index cut) {
     for (Published& message : messages_) message.seen = std::min(message.seen, cut);
   }
-  // Calls deliver(session, bytes) for all messages that may be delivered at `applied`.
+  // Calls deliver(session, bytes) for all messages that may be delivered at `applied`. Without
+  // bytes, the session misses a message that was overtaken.
   using Deliver = std::function<void(Session& session, std::string_view bytes)>;
   void Flush(Index applied, const Deliver& deliver);
   // Whether a message waits that can be delivered at `applied`.
   [[nodiscard]] bool Due(Index applied) const {
     return !of_entries_.empty() || (!messages_.empty() && messages_.front().seen <= applied);
   }
+
+  // The sessions that may have missed a message of that time or before. With `slot`, it was for a
+  // shard channel of that slot.
+  [[nodiscard]] std::vector<Session*> SubscribersAt(Now time, std::optional<uint16_t> slot) const;
 
   [[nodiscard]] uint64_t Receivers(std::string_view channel, bool shard) const override;
   [[nodiscard]] uint64_t Subscribers(Subject subject, std::string_view name) const override;
@@ -86,9 +91,19 @@ class PubSub final : public store::SubscriberView {
   [[nodiscard]] size_t clients() const { return clients_.size(); }
 
  private:
+  struct Subscriber {
+    Session* session = nullptr;
+    Now since;
+
+    // Both clocks must agree. The boot clock can stand still with a virtual machine, and the wall
+    // clock can be set back.
+    [[nodiscard]] bool CameAfter(Now time) const {
+      return since.boot_us > time.boot_us && since.wall_ms > time.wall_ms;
+    }
+  };
   struct Subscription {
     std::optional<store::Glob> pattern;
-    std::map<uint64_t, Session*> sessions;  // by id
+    std::map<uint64_t, Subscriber> sessions;  // by id
   };
   using Subscriptions = std::map<Position, Subscription>;
 

@@ -65,6 +65,8 @@ struct NodeCounters {
   Counter evicted_clients;        // for maxmemory-clients
   Counter input_disconnections;   // for client-query-buffer-limit
   Counter output_disconnections;  // of clients that do not read
+  Counter gap_disconnections;     // of subscribers that have missed a message
+  Gauge buffered_message_bytes;   // server/node/push/message_outbox.h
   Gauge backup_at_ms;             // the wall clock at the last RAFT BACKUP DONE
   Gauge parked;                   // sessions
   Counter parked_total;           // times a session was parked
