@@ -5,6 +5,8 @@
 #include <array>
 #include <cmath>
 #include <iostream>
+#include <set>
+#include <sstream>
 
 #include "base/json.h"
 #include "base/time_text.h"
@@ -23,6 +25,27 @@ bool IsHealthy(const ShardStatus& shard) {
   return shard.problem.empty() && std::ranges::all_of(shard.nodes, [](const NodeStatus& node) {
            return node.problem.empty();
          });
+}
+
+// A node that does not answer the tool has its own row.
+void NoteBrokenLinks(std::vector<ShardStatus>& shards) {
+  std::set<std::string> answering;
+  for (const ShardStatus& shard : shards) {
+    for (const NodeStatus& node : shard.nodes) {
+      if (node.Answers()) answering.insert(std::to_string(node.id));
+    }
+  }
+  for (ShardStatus& shard : shards) {
+    for (NodeStatus& node : shard.nodes) {
+      const auto silent = node.raft.find("silent_nodes");
+      if (silent == node.raft.end()) continue;
+      std::istringstream ids(silent->second);
+      for (std::string id; ids >> id;) {
+        if (answering.contains(id))
+          node.problem += (node.problem.empty() ? "" : ", ") + ("does not hear node " + id);
+      }
+    }
+  }
 }
 
 void PrintTable(const std::vector<ShardStatus>& shards) {
@@ -223,12 +246,13 @@ void PrintJson(bool healthy, const std::vector<ShardStatus>& shards,
 Status ShowStatus(const ToolArguments& arguments) {
   const bool json = arguments.options.contains("--json");
   ClusterClient cluster(Credentials::From(arguments), arguments.words[0]);
-  const Result<std::vector<ShardStatus>> shards = SurveyCluster(cluster);
+  Result<std::vector<ShardStatus>> shards = SurveyCluster(cluster);
   if (!shards.ok()) {
     Status failure = shards.status();
     if (json) PrintJson(/*healthy=*/false, {}, {}, failure.message());
     return failure;
   }
+  NoteBrokenLinks(shards.value());
   const SlotSet unowned = UnownedSlots(shards.value());
   const bool healthy = unowned.empty() && std::ranges::all_of(shards.value(), IsHealthy);
   const auto differences = SettingDifferences::Find(cluster, shards.value());
