@@ -143,6 +143,10 @@ ROWS: dict[str, list[Panel]] = {
               {f"maxclients {NODE}": f"{gauge('connected_clients')} / {gauge('maxclients')}",
                f"maxmemory-clients {NODE}":
                    f"{gauge('client_buffer_bytes')} / ({gauge('maxmemory_clients_bytes')} > 0)"}),
+        graph("Pub/Sub buffer", "bytes", "Messages that are kept for other nodes. It grows while one is away.",
+              each_node("pubsub_buffer_bytes")),
+        graph("Subscribers disconnected", "ops", "They may have missed a message. The server log says why.",
+              {NODE: rate("pubsub_gap_disconnections_total", "instance")}),
         graph("Client traffic", "Bps", "Requests and replies.",
               {"received": rate("received_bytes_total"), "sent": rate("sent_bytes_total")}),
         graph("Routing", "ops", "Commands that the client's node did not execute itself.",
@@ -234,7 +238,7 @@ def with_all(choice: dashboard.QueryVariable) -> dashboard.QueryVariable:
 
 def build() -> models.Dashboard:
     board = (
-        dashboard.Dashboard("Kvorum").uid("kvorum").tags(["kvorum"]).readonly().refresh("5s")
+        dashboard.Dashboard("Kvorum").uid("kvorum").tags(["kvorum"]).editable().refresh("5s")
         .time("now-15m", "now").timezone("browser").tooltip(models.DashboardCursorSync.CROSSHAIR)
         .with_variable(dashboard.DatasourceVariable("datasource").label("Data source").type("prometheus"))
         # Grafana would replace a cluster that is down with another one.
