@@ -44,6 +44,22 @@ TEST_F(FarMessagesTest, ALateMessageIsOvertakenUnlessItWasRepeated) {
   EXPECT_EQ(receive(4, 11, 1, Use::kFirst), "overtaken");
 }
 
+TEST_F(FarMessagesTest, ANewLeadersRepeatsWaitWhileTheFormerOneSends) {
+  FarMessages& far = group.at(1).node().notifications().far();
+  const auto receive = [&](uint64_t from, uint32_t ordinal, Use use) {
+    return far.Receive(NodeId(from), Branch(7), {Branch(7), Term(from), use, {Index(9)}, ordinal});
+  };
+  EXPECT_FALSE(receive(5, 4, Use::kRepeated));
+  EXPECT_FALSE(receive(5, 5, Use::kRepeated));
+  for (uint32_t ordinal = 1; ordinal <= 4; ++ordinal) {
+    group.Advance(300'000);
+    EXPECT_FALSE(
+        receive(4, ordinal, Use::kFirst).value_or(Published{.is_overtaken = true}).is_overtaken);
+  }
+  EXPECT_EQ(far.TakeReleased().size(), 1U);
+  EXPECT_FALSE(receive(4, 5, Use::kFirst));
+}
+
 TEST_F(FarMessagesTest, ANewProcessTakesNoRepeats) {
   EXPECT_FALSE(Receive(5, Index(10), Use::kRepeated));
 }

@@ -57,5 +57,13 @@ TEST_F(Messages, DoNotHoldUpWhatEntriesTell) {
   EXPECT_EQ(At(9), "message");
 }
 
+TEST_F(Messages, ThoseThatWaitForAnEntryAreLimited) {
+  pubsub_.Publish(Of(5, "a long one"));
+  EXPECT_FALSE(pubsub_.DropWaitingAbove(3));
+  pubsub_.Publish(Of(5, "b"));
+  EXPECT_TRUE(pubsub_.DropWaitingAbove(3));
+  EXPECT_EQ(At(5), "");
+}
+
 }  // namespace
 }  // namespace kvorum::server

@@ -292,14 +292,29 @@ void RestartedNodePassesItsMessagesOn(Lab& lab) {
   ExpectHeard(lab, subscriber, "a");
 }
 
+// It has not heard the other shard's feature level.
+void RestartedNodeFindsAThirdNode(Lab& lab) {
+  ThreeShards shards(lab);
+  const NodeId publisher(shards.Leader(ThreeShards::kLow).value() % 3 + 1);
+  const Subscriber subscriber(lab, NodeId(5));
+  lab.Kill(publisher);
+  for (const uint64_t id : {4, 5, 6}) lab.CutBoth(publisher, NodeId(id));
+  lab.Start(publisher);
+  lab.Run(kSecondUs);
+  Publish(lab, publisher, "a");
+  lab.Run(kSecondUs);
+  ExpectHeard(lab, subscriber, "a");
+}
+
 void StoppingNodeAwaitsTheReceipts(Lab& lab) {
   const std::vector<NodeId> followers = BeginWithFollowers(lab);
   const Subscriber subscriber(lab, followers[0]);
   lab.network().Slow(followers[1], followers[0], 200 * kMsUs);
+  if (lab.rng.OneIn(1, 2)) lab.CutBoth(followers[1], followers[0]);
   Publish(lab, followers[1], "a");
   SimNode& stopping = lab.node(followers[1]);
   stopping.Input([&stopping] { stopping.node().BeginDrain(); });
-  lab.Expect(lab.Until([&] { return stopping.node().Drained(); }, kSecondUs), "it stops");
+  lab.Expect(lab.Until([&] { return stopping.node().Drained(); }, 2 * kSecondUs), "it stops");
   lab.Kill(followers[1]);
   ExpectHeard(lab, subscriber, "a");
 }
@@ -333,6 +348,7 @@ constexpr Scenario kScenarios[] = {
     {303, "so does a snapshot", SnapshotDisconnectsSubscribers},
     {303, "so does SPUBLISH at a former owner of the slot", StaleOwnerReportsItsShardMessages},
     {304, "a node that has just started passes its messages on", RestartedNodePassesItsMessagesOn},
+    {304, "also through a third node", RestartedNodeFindsAThirdNode},
     {304, "so does one that stops", StoppingNodeAwaitsTheReceipts},
     {305, "older members get messages without numbers", OlderMembersGetPlainMessages},
 };

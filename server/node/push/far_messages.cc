@@ -15,6 +15,7 @@ using Scope = MessageOutbox::Scope;
 using Use = EntryMessage::Use;
 
 constexpr UnixMs kRepeatedForMs = 5'000;
+constexpr Micros kHeldUs = 500'000;  // after the last message of a former leader
 
 size_t BytesOf(const EntryMessage& one) {
   return sizeof(one) + one.message.channel.size() + one.message.text.size();
@@ -106,7 +107,7 @@ void FarMessages::Recent::Add(UnixMs time, EntryMessage message) {
   constexpr size_t kMostBytes = size_t{1} << 20;
   message.use = BytesOf(message) > kMostBytes ? Use::kExpired : Use::kRepeated;
   if (message.use == Use::kExpired)
-    message = {message.shard, message.term, message.use, {message.message.seen}};
+    message = {message.shard, message.term, message.use, {message.message.seen}, message.ordinal};
   bytes += BytesOf(message);
   messages.emplace_back(time, std::move(message));
   for (; bytes > kMostBytes; messages.pop_front()) bytes -= BytesOf(messages.front().second);
@@ -167,12 +168,58 @@ std::optional<Published> FarMessages::Receive(NodeId from, Branch sender_shard,
     return std::nullopt;
   }
   Passed& passed = passed_[{arrived.shard, arrived.message.far_event}];
+  if (arrived.ordinal != 0 && sender_shard == arrived.shard && Holds(passed, arrived))
+    return std::nullopt;
   if (!(arrived.ordinal == 0 ? TakePlain(passed, from, arrived) : TakeNumbered(passed, arrived)))
     return std::nullopt;
+  return Accept(std::move(arrived));
+}
+
+Published FarMessages::Accept(EntryMessage arrived) {
   if (!arrived.message.far_event && !arrived.message.is_overtaken)
     received_.Add(around_.member().log_time(), arrived);
   arrived.message.seen = inherited_;
   return std::move(arrived.message);
+}
+
+bool FarMessages::Holds(Passed& passed, EntryMessage& arrived) {
+  const Micros until = around_.now().boot_us + kHeldUs;
+  if (passed.held.empty()) {
+    const bool is_new_leader = arrived.term > passed.term;
+    passed.term = std::max(passed.term, arrived.term);
+    if (!is_new_leader || arrived.use == Use::kFirst || arrived.message.seen <= passed.logged ||
+        Place(arrived.message.seen, arrived.ordinal) <= passed.delivered)
+      return false;
+    passed.held_until = until;
+    release_at_ = std::min(release_at_, until);
+  } else if (arrived.term < passed.held.front().term) {
+    passed.held_until = until;
+    return false;
+  }
+  passed.term = std::max(passed.term, arrived.term);
+  passed.held_bytes += BytesOf(arrived);
+  passed.held.push_back(std::move(arrived));
+  return true;
+}
+
+std::vector<Published> FarMessages::TakeReleased() {
+  constexpr Micros kNever = std::numeric_limits<Micros>::max();
+  std::vector<Published> released;
+  if (std::exchange(release_at_, kNever) == kNever) return released;
+  for (auto& [origin, passed] : passed_) {
+    if (passed.held.empty()) continue;
+    const EntryMessage& first = passed.held.front();
+    if (passed.delivered < Place(first.message.seen, first.ordinal) &&
+        around_.now().boot_us < passed.held_until && passed.held_bytes < kPublishedBytes) {
+      release_at_ = std::min(release_at_, passed.held_until);
+      continue;
+    }
+    passed.held_bytes = 0;
+    for (EntryMessage& message : std::exchange(passed.held, {})) {
+      if (TakeNumbered(passed, message)) released.push_back(Accept(std::move(message)));
+    }
+  }
+  return released;
 }
 
 bool FarMessages::TakePlain(Passed& passed, NodeId from, const EntryMessage& arrived) {

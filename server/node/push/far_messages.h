@@ -5,7 +5,8 @@
 //
 // The node that has proposed the entry sends them, even if it no longer leads. A later leader could
 // overtake it. So each leader first repeats the recent messages of scripts, and a receiver drops
-// the entries that it has passed.
+// the entries that it has passed. If the repeats begin beyond what it has, it holds them for as
+// long as the former leader's messages keep coming.
 //
 // A shard that has adopted slots could overtake their former owner. So its leader first repeats the
 // recent messages of the other shards in the same way. A node can miss the repeats. It then drops
@@ -13,6 +14,7 @@
 #pragma once
 
 #include <deque>
+#include <limits>
 #include <map>
 #include <optional>
 #include <set>
@@ -45,6 +47,9 @@ class FarMessages {
   // `sender_shard` is that of `from`. Returns what this node's subscribers get.
   [[nodiscard]] std::optional<Published> Receive(NodeId from, Branch sender_shard,
                                                  EntryMessage arrived);
+  // The same for messages that were held. Call it once a turn.
+  [[nodiscard]] std::vector<Published> TakeReleased();
+  [[nodiscard]] Micros NextWakeup() const { return release_at_; }
   [[nodiscard]] bool has_listeners() const { return !groups_.event_listeners().empty(); }
 
  private:
@@ -68,6 +73,11 @@ class FarMessages {
     Index logged;              // this node has had the messages up to there from its own log
     std::set<Place> repeated;  // delivered, but the proposer's copy may still come
 
+    Term term;  // of the newest leader whose messages have come
+    std::vector<EntryMessage> held;
+    size_t held_bytes = 0;
+    Micros held_until = 0;
+
     void Repeated(Place place);
   };
 
@@ -80,6 +90,8 @@ class FarMessages {
   void RepeatAfterAdoption();
   void RepeatOnce(Term term);
   void FollowSplit();
+  bool Holds(Passed& passed, EntryMessage& arrived);
+  Published Accept(EntryMessage arrived);
   static bool TakePlain(Passed& passed, NodeId from, const EntryMessage& arrived);
   bool TakeNumbered(Passed& passed, EntryMessage& arrived) const;
 
@@ -87,6 +99,7 @@ class FarMessages {
   const SlotOwnership& ownership_;
   const ShardMapCache& groups_;
   MessageOutbox& outbox_;
+  Micros release_at_ = std::numeric_limits<Micros>::max();
   Place last_;            // of this shard's log
   std::deque<Term> led_;  // the last terms in which this process has led
   // During a split, the nodes of the new shard get no entries. If it fails, they get them all. So

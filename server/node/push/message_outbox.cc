@@ -41,8 +41,7 @@ size_t BytesOf(const NumberedMessage::Body& body) {
 void MessageOutbox::Publish(const Published& message, Scope scope) {
   FollowMembers();
   const Micros now = around_.now().boot_us;
-  if (message.shard && ownership_.HasShardRecord())
-    spublished_at_[store::SlotOf(message.channel)] = now;
+  if (message.shard) spublished_at_[store::SlotOf(message.channel)] = now;
   if (receivers_.empty() && kept_.empty() && has_caught_up_) {
     trimmed_at_ = now;
     return;
@@ -270,7 +269,8 @@ void MessageOutbox::Probe(Receiver& receiver) {
     if (around_.wire().IsConnected(via) && around_.wire().QueuedBytes(via) < kPublishedBytes)
       around_.wire().SendToPeer(via, probe);
   };
-  send(has_route ? receiver.via : receiver.id);
+  // A third node may know its feature level, and passes the probe on only if that allows it.
+  if (receiver.form == Form::kNumbered) send(has_route ? receiver.via : receiver.id);
   if (has_route) return;
   const auto far = groups_.far_nodes().find(receiver.id);
   const NodeId leader = far == groups_.far_nodes().end()
@@ -329,6 +329,7 @@ void MessageOutbox::OnReceipt(NodeId from, const MessageReceipt& receipt) {
   if (receipt.stream.start != start_ || found == receivers_.end()) return;
   Receiver& receiver = found->second;
   if (receipt.next > receiver.end()) return;
+  receiver.form = Form::kNumbered;
   if (receipt.next > receiver.confirmed) {
     receiver.confirmed = receipt.next;
     receiver.progress_at = around_.now().boot_us;
@@ -357,7 +358,7 @@ void MessageOutbox::Tend(bool caught_up) {
   Trim();
   wake_at_ = kNever;
   for (auto& [id, receiver] : receivers_) {
-    if (receiver.form != Form::kNumbered || receiver.confirmed == receiver.end()) continue;
+    if (receiver.form == Form::kOlder || receiver.confirmed == receiver.end()) continue;
     ChooseRoute(receiver);
     SendUnsent(receiver);
     Probe(receiver);
@@ -368,8 +369,10 @@ void MessageOutbox::Tend(bool caught_up) {
 }
 
 bool MessageOutbox::IsSending() const {
-  return std::ranges::any_of(receivers_, [](const auto& one) {
-    return one.second.via != NodeId() && !one.second.queue.empty();
+  return std::ranges::any_of(receivers_, [now = around_.now().boot_us](const auto& one) {
+    const Receiver& receiver = one.second;
+    return !receiver.queue.empty() &&
+           (receiver.via != NodeId() || now - receiver.progress_at < kStalledUs);
   });
 }
 

@@ -42,6 +42,7 @@ class MessageOutbox {
   void Publish(const Published& message, Scope scope);
   // Whether that node takes no numbered messages. Then the caller sends it the older form.
   [[nodiscard]] bool IsOlder(NodeId id) const { return FormOf(id) == Form::kOlder; }
+  [[nodiscard]] bool TakesNumbers(NodeId id) const { return FormOf(id) == Form::kNumbered; }
   void Send(const EntryMessage& message, std::span<const NodeId> receivers, Scope scope);
   // That node will never get a message that was published just now.
   void Lose(NodeId id) { Lose(ReceiverOf(id, /*is_far=*/true)); }
@@ -54,7 +55,7 @@ class MessageOutbox {
   // Call it once a turn.
   void Tend(bool caught_up);
   [[nodiscard]] Micros NextWakeup() const { return wake_at_; }
-  // Whether a node that can be reached has not confirmed everything.
+  // Whether a node has not confirmed everything, unless the search for a route has failed.
   [[nodiscard]] bool IsSending() const;
 
  private:

@@ -52,7 +52,8 @@ size_t Notifications::Publish(Index seen, Published message, MessageOutbox::Scop
 void Notifications::OnMessage(NodeId from, NumberedMessage message) {
   const MessageStream stream = message.stream;
   if (stream.receiver != around_.config().node_id) {
-    if (from == stream.sender) PassOn(stream.receiver, std::move(message));
+    if (from == stream.sender && outbox_.TakesNumbers(stream.receiver))
+      PassOn(stream.receiver, std::move(message));
     return;
   }
   const MessageInbox::Arrival arrival = inbox_.Receive(from, message);
@@ -90,6 +91,7 @@ void Notifications::PassOn(NodeId to, PeerMessage message) {
 
 void Notifications::Deliver(bool caught_up) {
   far_.Tend();
+  for (Published& message : far_.TakeReleased()) pubsub_.Publish(std::move(message));
   outbox_.Tend(caught_up);
   inbox_.Tend();
   pubsub_.Flush(around_.machine().applied(), [this](Session& session, std::string_view bytes) {
@@ -97,6 +99,9 @@ void Notifications::Deliver(bool caught_up) {
     if (!outbox_.IsOlder(around_.config().node_id))
       Disconnect(session, "a message of a script has come after a later one");
   });
+  // The subscribers could not take more than that at once anyway.
+  if (pubsub_.DropWaitingAbove(around_.config().output_hard_limit))
+    DisconnectSubscribersAt(around_.now(), std::nullopt, "too many messages wait for the Raft log");
 }
 
 void Notifications::DisconnectSubscribersAt(Now time, std::optional<uint16_t> slot,

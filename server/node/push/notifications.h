@@ -58,7 +58,8 @@ class Notifications {
   // Call it once a turn: delivers the messages that may be delivered now.
   void Deliver(bool caught_up);
   [[nodiscard]] Micros NextWakeup() const {
-    return std::min({outbox_.NextWakeup(), inbox_.NextWakeup(), subscribers_.NextWakeup()});
+    return std::min(
+        {outbox_.NextWakeup(), inbox_.NextWakeup(), far_.NextWakeup(), subscribers_.NextWakeup()});
   }
   [[nodiscard]] bool Due() const { return pubsub_.Due(around_.machine().applied()); }
   // Tells this node's subscribers of a new leader, as Redis Sentinel does.

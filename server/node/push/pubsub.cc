@@ -11,6 +11,8 @@
 namespace kvorum::server {
 namespace {
 
+size_t BytesOf(const Published& message) { return message.channel.size() + message.text.size(); }
+
 bool IsForEvents(const Session& session, Subject subject, std::string_view name) {
   constexpr std::string_view kPrefix = "__key";
   if (subject == Subject::kShardChannel || session.kind != PortKind::kProxy) return false;
@@ -75,8 +77,18 @@ void PubSub::UnsubscribeAll(Session& session) {
 
 size_t PubSub::Publish(Published message) {
   const size_t receivers = Receivers(message.channel, message.shard);
-  if (receivers > 0) messages_.push_back(std::move(message));
+  if (receivers == 0) return 0;
+  waiting_bytes_ += BytesOf(message);
+  messages_.push_back(std::move(message));
   return receivers;
+}
+
+bool PubSub::DropWaitingAbove(size_t bytes) {
+  if (messages_.empty() || (clients() > 0 && waiting_bytes_ - BytesOf(messages_.back()) <= bytes))
+    return false;
+  messages_.clear();
+  waiting_bytes_ = 0;
+  return true;
 }
 
 void PubSub::PublishOfEntry(Published event) {
@@ -120,6 +132,7 @@ Published PubSub::Take(Index applied) {
   std::deque<Published>& from = entry_first ? of_entries_ : messages_;
   Published message = std::move(from.front());
   from.pop_front();
+  if (!entry_first) waiting_bytes_ -= BytesOf(message);
   return message;
 }
 

@@ -65,6 +65,9 @@ class PubSub final : public store::SubscriberView {
   // bytes, the session misses a message that was overtaken.
   using Deliver = std::function<void(Session& session, std::string_view bytes)>;
   void Flush(Index applied, const Deliver& deliver);
+  // Drops the messages that wait for an entry if nobody wants them, or if they have more than these
+  // bytes before the newest one. True: it has dropped some.
+  bool DropWaitingAbove(size_t bytes);
   // Whether a message waits that can be delivered at `applied`.
   [[nodiscard]] bool Due(Index applied) const {
     return !of_entries_.empty() || (!messages_.empty() && messages_.front().seen <= applied);
@@ -125,6 +128,7 @@ class PubSub final : public store::SubscriberView {
   std::set<uint64_t> clients_;  // their sessions' ids
   size_t event_subscriptions_ = 0;
   std::deque<Published> messages_;
+  size_t waiting_bytes_ = 0;  // of messages_
   std::deque<Published> of_entries_;
   uint64_t own_epoch_ = 0;  // of the newest message from this node's log
   absl::flat_hash_map<uint16_t, uint64_t> delivered_epochs_;  // by slot
