@@ -96,6 +96,14 @@ Status RenewCertificates(const ToolArguments& arguments) {
                 " sudo install -m 640 -g kvorum node.crt /etc/kvorum/\n";
   }
   if (Status status = RenewFiles(ca.value(), paths, balancer); !status.ok()) return status;
+  // A new node needs the name even if the leader has not loaded its certificate yet.
+  if (!balancer.empty()) {
+    disk::PosixFiles files("");
+    const Result<std::string> names = disk::ReadWhole(files, dir / "balancer");
+    const std::string more = (names.ok() ? names.value() + "\n" : "") + balancer + "\n";
+    if (Status status = disk::ReplaceFile(files, dir, "balancer", more); !status.ok())
+      return status;
+  }
   for (const auto& entry : std::filesystem::directory_iterator(dir, ignored)) {
     const std::filesystem::path path = entry.path() / "node.crt";
     if (std::filesystem::exists(path, ignored) && std::ranges::count(paths, path) == 0)

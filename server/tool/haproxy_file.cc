@@ -90,7 +90,7 @@ std::string CopyOf(const ServerLine& model, const ListedNode& node, uint16_t pro
     const std::string& word = model.words[i];
     if (word == "port" || word == "addr" || word == "id") {
       ++i;  // its value belongs to the model's node
-    } else {
+    } else if (word != "backup" && word != "disabled") {
       text += " " + word;
     }
   }

@@ -23,7 +23,8 @@ class HaproxyLines : public testing::Test {
 
   const std::string head_ = HaproxyFile(":6379", {}, /*proxy_protocol=*/false);
   const std::vector<NodeAddress> former_{ParseHost("a").value(), ParseHost("b").value()};
-  const std::string a_ = "  server a 10.0.0.1:6479 port 9101 id 7 weight 5 check-ssl  # rack 1\n";
+  const std::string a_ =
+      "  server a 10.0.0.1:6479 port 9101 id 7 backup weight 5 check-ssl  # rack 1\n";
   const std::string b_ = "  server b b:6479 port 9101\n";
 };
 
