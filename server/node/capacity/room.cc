@@ -286,8 +286,10 @@ bool Room::IsCrowded() const {
   const uint64_t most = LimitInForce();
   if (most == 0) return false;
   const size_t under_way = around_.member().core().uncommitted_bytes();
-  if (around_.machine().MemoryBytes() + under_way <= most + most / kMostOvershoot + tolerated_)
-    return false;
+  // Each write asks, and the size changes only with an entry or between turns.
+  const std::pair moment(around_.machine().applied(), around_.now().boot_us);
+  if (std::exchange(measured_at_, moment) != moment) measured_ = around_.machine().MemoryBytes();
+  if (measured_ + under_way <= most + most / kMostOvershoot + tolerated_) return false;
   return !OutOfMemory() && around_.member().Serves();
 }
 

@@ -181,6 +181,9 @@ class Room {
   bool disk_full_ = false;
   bool lacks_memory_ = false;
   bool warned_of_snapshot_ = false;
+  // Machine::MemoryBytes, for IsCrowded.
+  mutable size_t measured_ = 0;
+  mutable std::pair<Index, Micros> measured_at_{Index(), -1};
 };
 
 }  // namespace kvorum::server
