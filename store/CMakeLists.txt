@@ -63,6 +63,8 @@ kvorum_library(store
     keyspace/compactor.cc
     keyspace/database.cc
     keyspace/database_compaction.cc
+    keyspace/deadline_index.cc
+    keyspace/deadline_list.cc
     keyspace/digest.cc
     keyspace/edit_history.cc
     keyspace/evictor.cc
@@ -70,6 +72,7 @@ kvorum_library(store
     keyspace/glob.cc
     keyspace/group_state.cc
     keyspace/stamped_items.cc
+    keyspace/keys_ahead.cc
     keyspace/keyspace.cc
     keyspace/newcomers.cc
     keyspace/recent_changes.cc

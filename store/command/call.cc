@@ -63,6 +63,23 @@ void ExpireKeysOf(Call& call) {
   for (const std::string_view key : keys) (void)call.FindForWrite(key);
 }
 
+void RunHandler(const Call::Context& context, Call& call, const Call::Scene& scene) {
+  const CommandRow& row = call.row();
+  if (row.route == Route::kRead) return row.handler(call);
+  if (row.Has(kFlagDenyOom) && !HasMemory(call, scene)) return;
+  KeyObserver* const observer = context.keyspace.observer();
+  if (observer != nullptr) observer->BeforeWrite(call);
+  if (context.keyspace.captures().exists()) ExpireKeysOf(call);
+  if (row.effect > Effect::kOwn && call.replicates()) {
+    call.RunWithEffect();
+  } else {
+    row.handler(call);
+  }
+  if (observer != nullptr) observer->AfterWrite(call, scene.seed);
+  if (context.keyspace.captures().has_pending()) AppendCaptured(context);
+  context.keyspace.FreeForGrowth();
+}
+
 }  // namespace
 
 bool IsReplicaOf(const CommandRow& row) {
@@ -99,19 +116,14 @@ void RunCommand(const Call::Context& context, const CommandRow& row, Argv argv,
   reply.SetLongNumbers(Call::LongNumbersAt(context.level));
   context.reads.Running(row, argv);
   Call call(context, row, argv, scene, reply);
-  if (row.route == Route::kRead) return row.handler(call);
-  if (row.Has(kFlagDenyOom) && !HasMemory(call, scene)) return;
-  KeyObserver* const observer = context.keyspace.observer();
-  if (observer != nullptr) observer->BeforeWrite(call);
-  if (context.keyspace.captures().exists()) ExpireKeysOf(call);
-  if (row.effect > Effect::kOwn && call.replicates()) {
-    call.RunWithEffect();
-  } else {
-    row.handler(call);
-  }
-  if (observer != nullptr) observer->AfterWrite(call, scene.seed);
-  if (context.keyspace.captures().has_pending()) AppendCaptured(context);
-  context.keyspace.FreeForGrowth();
+  const bool may_have_keys =
+      argv.size() > 2 && (row.keys.last != row.keys.first || row.MovesKeys());
+  if (!may_have_keys) return RunHandler(context, call, scene);
+  KeyList keys;
+  KeysOf(row, argv, keys);
+  KeysAhead ahead = call.FetchAhead(keys);
+  ahead.Reach(0, scene.database);
+  RunHandler(context, call, scene);
 }
 
 const SubscriberView& Call::subscribers() const {

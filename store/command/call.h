@@ -26,6 +26,7 @@
 #include "store/command/inner_calls.h"
 #include "store/command/read_feed.h"
 #include "store/keyspace/key_events.h"
+#include "store/keyspace/keys_ahead.h"
 #include "store/keyspace/keyspace.h"
 #include "store/keyspace/machine_stats.h"
 
@@ -297,6 +298,9 @@ class Call {
                                                     std::string_view key) const {
     return context_.keyspace.recent().ChangedSince(since, number, key);
   }
+  [[nodiscard]] std::vector<std::string_view> UnchangedSince(Index since, Argv keys) const {
+    return context_.keyspace.recent().UnchangedSince(since, database(), keys);
+  }
 
   // --- Groups.
 
@@ -318,6 +322,11 @@ class Call {
 
   // --- For scripts.
   [[nodiscard]] const Keyspace& keyspace() const { return context_.keyspace; }
+  // For keys that the command's row does not name.
+  [[nodiscard]] KeysAhead FetchAhead(std::span<const std::string_view> keys) const {
+    const bool writes = is_in_log() && row().route != Route::kRead;
+    return {context_.keyspace, keys, writes ? Database::Access::kWrite : Database::Access::kRead};
+  }
   // See CommandRow::changes_nothing. False if the row has no such hook.
   [[nodiscard]] bool InnerChangesNothing(const CommandRow& row, Argv arguments,
                                          uint8_t number) const;

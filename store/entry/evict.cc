@@ -25,11 +25,10 @@ void Evict(Call& call) {
   const Index chosen_at(resp::ParseUnsigned(call.Arg(1)).value_or(0));
   // Look at all keys before the first one goes. Each removal is a change, too, and would have to be
   // passed for every later key.
-  std::vector<std::string_view> victims;
-  for (const std::string_view key : call.argv.subspan(2)) {
-    if (call.ChangedSince(chosen_at, call.database(), key) == RecentChanges::Changed::kNo)
-      victims.push_back(key);
-  }
+  const std::vector<std::string_view> victims =
+      call.UnchangedSince(chosen_at, call.argv.subspan(2));
+  KeysAhead ahead = call.FetchAhead(victims);
+  ahead.Reach(0, call.database());
   for (const std::string_view key : victims) {
     const Record* const record = call.FindForWrite(key);
     if (record != nullptr && !call.keyspace().captures().IsStreamOfRule(call.database(), *record))

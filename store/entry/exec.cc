@@ -90,11 +90,23 @@ void RunStepAs(Call& call, const User* user, absl::FunctionRef<void()> run) {
   call.LimitTo(outer);
 }
 
+// It is the key of nearly all commands. Anything else is only fetched in vain.
+std::string_view FirstArgumentOf(std::string_view bytes) {
+  Reader step = PastStepUser(bytes);
+  if (step.U8() >= kDatabases || step.Varint() < 2) return {};
+  step.String();
+  return step.String();
+}
+
 void RunSteps(Call& call, Argv steps) {
+  std::vector<std::string_view> keys(steps.size());
+  std::ranges::transform(steps, keys.begin(), FirstArgumentOf);
+  KeysAhead ahead = call.FetchAhead(keys);
   const StepUsers users = FindStepUsers(call, steps);
   std::vector<std::string_view> argv;
   call.reply.Array(steps.size());
   for (size_t i = 0; i < steps.size(); ++i) {
+    ahead.Reach(i, call.database());
     const auto run = [&] { RunStep(call, steps[i], i, argv); };
     const std::string_view user = StepUser(steps[i]);
     user.empty() ? run() : RunStepAs(call, users.at(user).get(), run);
@@ -310,7 +322,11 @@ bool ForEachWatch(std::string_view watches,
 }
 
 std::string EncodeStep(uint8_t database, Argv argv) {
+  constexpr size_t kLengthBytes = 5;
+  size_t most = 1 + kLengthBytes;
+  for (const std::string_view argument : argv) most += kLengthBytes + argument.size();
   std::string bytes;
+  bytes.reserve(most);
   PutU8(bytes, database);
   PutVarint(bytes, argv.size());
   for (const std::string_view argument : argv) PutString(bytes, argument);

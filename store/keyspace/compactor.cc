@@ -127,6 +127,7 @@ void Compactor::WalkOn(Databases databases, CompactionBudget& budget) {
     walk_ = {};
     walk_.database = next;
   }
+  if (heap_.draining_slabs() > 0 && !leaves_.Compact(heap_, walk_.leaf, budget)) return;
   // Nothing else would finish a rebuild that has begun.
   for (const std::unique_ptr<Database>& database : databases) {
     if (database == nullptr || !database->MergeDeadlines(budget.left())) continue;

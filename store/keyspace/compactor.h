@@ -37,7 +37,7 @@ class Compactor {
   // The time between the steps of a calm pass, unless something else begins a turn.
   static constexpr Micros kRestUs = 1000;
 
-  explicit Compactor(RecordHeap& heap) : heap_(heap) {}
+  Compactor(RecordHeap& heap, DeadlineLeaves& leaves) : heap_(heap), leaves_(leaves) {}
 
   // Call it once a turn. `is_tight`: the process is close to its memory limit. `may_begin`: no
   // dropped database holds blocks. True: there is more to do.
@@ -57,6 +57,7 @@ class Compactor {
   // The position in a database.
   struct Walk {
     size_t database = 0;
+    size_t leaf = 0;  // after the last database
     bool rebuilds_indexes = false;
     Database::Position position;
     std::vector<KeyPlace> large;    // collections of the last page
@@ -76,6 +77,7 @@ class Compactor {
   void Reopen(Micros now, CompactionBudget& budget);
 
   RecordHeap& heap_;
+  DeadlineLeaves& leaves_;
   Phase phase_ = Phase::kIdle;
   size_t slab_ = 0;      // the next one to choose or to reopen
   size_t quarters_ = 0;  // slabs are chosen if they are at most so full

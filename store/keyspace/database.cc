@@ -10,6 +10,7 @@
 #include "base/prefetch.h"
 #include "base/rng.h"
 #include "store/keyspace/key_events.h"
+#include "store/keyspace/keys_ahead.h"
 #include "store/keyspace/recent_changes.h"
 #include "store/keyspace/snapshot_writer.h"
 #include "store/tree/packed_tree.h"
@@ -17,14 +18,22 @@
 namespace kvorum::store {
 
 namespace {
-// The index needs about so many bytes for a deadline: an entry of a B-tree node that is three
-// quarters full.
-constexpr size_t kDeadlineBytes = 22;
+// The indexes need about so many bytes for an entry, in leaves that are partly full.
+constexpr size_t kDeadlineBytes = 14;
+constexpr size_t kElementDeadlineBytes = 22;
+// So few keys are in the processor's caches.
+constexpr size_t kCachedKeys = 2048;
 }  // namespace
 
 Database::~Database() {
   while (!FreeSome(std::numeric_limits<size_t>::max())) {
   }
+}
+
+LocatedKey Database::Locate(std::string_view key) const {
+  KeysAhead* const ahead = *shared_.keys_ahead;
+  const LocatedKey* const known = ahead == nullptr ? nullptr : ahead->Find(key);
+  return known != nullptr ? *known : LocatedKey(key, shared_.key_hash);
 }
 
 SlotTable& Database::TableFor(const LocatedKey& at) {
@@ -48,15 +57,31 @@ const Record* Database::Find(KeyPlace place) const {
   });
 }
 
-void Database::Prefetch(std::span<const LocatedKey> keys) const {
-  if (slots_ == nullptr) return;
+void Database::Prefetch(std::span<const LocatedKey> keys, Access access) const {
+  if (count_ < kCachedKeys) return;
   std::array<SlotTable::Probe, kPrefetchKeys> probes;
   const size_t count = std::min(keys.size(), probes.size());
   for (size_t i = 0; i < count; ++i) {
     probes[i] = {&(*slots_)[keys[i].slot], keys[i].hash, nullptr};
     PrefetchLine(probes[i].table);
   }
-  SlotTable::Prefetch({probes.data(), count});
+  // Each step waits for the memory of the step before, once for all keys.
+  const std::span<const SlotTable::Probe> found = SlotTable::Prefetch({probes.data(), count});
+  std::array<Collection*, kPrefetchKeys> collections;
+  size_t collection_count = 0;
+  for (const SlotTable::Probe& probe : found) {
+    if (probe.place == nullptr) continue;
+    const Record& record = **probe.place;
+    if (access == Access::kWrite && record.has_deadline()) deadlines_.Prefetch(record);
+    if (record.is_string()) {
+      record.PrefetchValue();
+    } else {
+      PrefetchLine(collections[collection_count++] = record.collection());
+    }
+  }
+  for (Collection* const collection : std::span(collections).first(collection_count)) {
+    for (const PackedTree* const tree : collection->trees()) tree->PrefetchRoot();
+  }
 }
 
 void Database::PrefetchPages(Position position, size_t pages) const {
@@ -87,30 +112,33 @@ void Database::Uncount(const Record& record) {
   if (record.has_deadline()) volatile_bytes_ -= allocated;
 }
 
-void Database::Detach(Record* record) {
+void Database::Detach(Record* record, KeptPlace kept) {
   shared_.snapshot->BeforeChange(*this, record);
-  DetachUnchanged(record);
+  DetachUnchanged(record, kept);
 }
 
-void Database::DetachUnchanged(Record* record) {
+void Database::DetachUnchanged(Record* record, KeptPlace kept) {
   if (observer_ != nullptr) observer_->KeyChanges(number_, record->key());
-  DetachSilently(record);
+  DetachSilently(record, kept);
   shared_.recent->KeyChanged(number_, record->key());
 }
 
-void Database::DetachSilently(Record* record) {
+void Database::DetachSilently(Record* record, KeptPlace kept) {
   Uncount(*record);
-  if (const auto at = record->deadline()) {
-    deadlines_.Erase(Deadline{*at, record});
+  if (const auto at = record->deadline(); at && !kept) {
+    deadlines_.Erase(*record);
     deadline_sum_ -= *at;
   }
   ForgetElementDeadline(record);
 }
 
-void Database::Attach(Record* record) {
+void Database::Attach(Record* record, KeptPlace kept) {
   Count(*record);
-  if (const auto at = record->deadline()) {
-    deadlines_.Insert(Deadline{*at, record});
+  if (kept) {
+    record->set_index_place(*kept);
+    deadlines_.Replace(record);
+  } else if (const auto at = record->deadline()) {
+    deadlines_.Insert(record);
     deadline_sum_ += *at;
   }
   NoteElementDeadline(record);
@@ -152,7 +180,8 @@ void Database::Set(std::string_view key, const Record::Value& value,
     return;
   }
   Record* const old = *place;
-  Detach(old);
+  const KeptPlace kept = PlaceToKeep(*old, deadline);
+  Detach(old, kept);
   if (old->has_deadline() == deadline.has_value() && old->AssignInPlace(value)) {
     if (deadline.has_value()) old->ChangeDeadline(*deadline);
   } else {
@@ -162,7 +191,7 @@ void Database::Set(std::string_view key, const Record::Value& value,
     Record::Free(*shared_.heap, old);
   }
   shared_.uses->Used(**place);
-  Attach(*place);
+  Attach(*place, kept);
 }
 
 bool Database::Load(Record* record) {
@@ -281,25 +310,27 @@ void Database::SetDeadline(std::string_view key, std::optional<UnixMs> deadline)
 char* Database::Grow(std::string_view key, size_t size) {
   Record** const place = Place(Locate(key));
   KV_CHECK(place != nullptr);
-  Detach(*place);
+  const KeptPlace kept = PlaceToKeep(**place, (*place)->deadline());
+  Detach(*place, kept);
   *place = Record::Resize(*shared_.heap, *place, size);
   shared_.uses->Used(**place);
-  Attach(*place);
+  Attach(*place, kept);
   return (*place)->MutableBytes();
 }
 
 std::optional<UnixMs> Database::next_deadline() const {
   std::optional<UnixMs> next;
-  for (const auto* const index : {&deadlines_, &element_deadlines_}) {
-    if (index->empty() || (next.has_value() && *next <= index->front().at)) continue;
-    next = index->front().at;
-  }
+  if (!deadlines_.empty()) next = deadlines_.Earliest();
+  if (!element_deadlines_.empty() && (!next || element_deadlines_.front().at < *next))
+    next = element_deadlines_.front().at;
   return next;
 }
 
 bool Database::ElementsExpireFirst() const {
-  return !element_deadlines_.empty() &&
-         (deadlines_.empty() || Earlier()(element_deadlines_.front(), deadlines_.front()));
+  if (element_deadlines_.empty() || deadlines_.empty()) return !element_deadlines_.empty();
+  const Deadline& elements = element_deadlines_.front();
+  if (elements.at != deadlines_.Earliest()) return elements.at < deadlines_.Earliest();
+  return elements.record->key() < deadlines_.Front().key();
 }
 
 Expired Database::RemoveFirstExpired(size_t limit) {
@@ -315,8 +346,9 @@ Expired Database::RemoveFirstExpired(size_t limit) {
     return {.fields = removed};
   }
   KV_CHECK(!deadlines_.empty());
-  const std::string key(deadlines_.front().record->key());
-  shared_.recent->Expires(number_, *deadlines_.front().record);
+  const Record& record = deadlines_.Front();
+  const std::string key(record.key());
+  shared_.recent->Expires(number_, record);
   const bool removed = Remove(key);
   KV_CHECK(removed);
   shared_.recent->Happened(number_, key, events::kExpired);
@@ -381,18 +413,17 @@ size_t Database::MemoryBytesOf(const Record& record) {
 }
 
 size_t Database::MemoryBytes() const {
-  size_t bytes = record_bytes_ + (deadlines_.size() + element_deadlines_.size()) * kDeadlineBytes;
+  size_t bytes = record_bytes_ + deadlines_.size() * kDeadlineBytes +
+                 element_deadlines_.size() * kElementDeadlineBytes;
   if (slots_ == nullptr) return bytes;
   return bytes + sizeof(Slots) + count_ * kTableBytesPerKey;
 }
 
 bool Database::FreeSome(size_t budget) {
   if (slots_ == nullptr) return !PackedTree::FreeSome(*shared_.heap, budget);
-  size_t freed = 0;
   // Empty the indexes before the records that they point at. Erasing by position compares no keys.
-  for (auto* const index : {&deadlines_, &element_deadlines_}) {
-    for (; freed < budget && !index->empty(); ++freed) index->EraseAny();
-  }
+  size_t freed = deadlines_.ForgetSome(budget);
+  for (; freed < budget && !element_deadlines_.empty(); ++freed) element_deadlines_.EraseAny();
   while (freed < budget && !freed_to_.AtEnd()) {
     SlotTable& table = (*slots_)[freed_to_.slot];
     freed_to_.hash = table.VisitPage(freed_to_.hash, [&](Record* record) {

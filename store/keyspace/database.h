@@ -20,6 +20,7 @@
 
 #include "base/slots.h"
 #include "base/time.h"
+#include "store/keyspace/deadline_index.h"
 #include "store/keyspace/key_observer.h"
 #include "store/keyspace/limits.h"
 #include "store/keyspace/merging_set.h"
@@ -30,6 +31,7 @@
 
 namespace kvorum::store {
 
+class KeysAhead;
 class RecentChanges;
 class SnapshotWriter;
 
@@ -59,14 +61,15 @@ class Database {
     SnapshotWriter* snapshot;
     RecentChanges* recent;
     Uses* uses;
-    uint64_t* data_bytes;           // the sum over all databases that are not dropped
-    const LocatedKey* current_key;  // see Keyspace::SetCurrentKey
+    uint64_t* data_bytes;          // the sum over all databases that are not dropped
+    KeysAhead* const* keys_ahead;  // may point to null
     std::shared_ptr<RecordHeap> heap;
+    std::shared_ptr<DeadlineLeaves> leaves;
   };
   Database(Shared shared, uint8_t number)
       : shared_(std::move(shared)),
         number_(number),
-        deadlines_(*shared_.heap),
+        deadlines_(*shared_.heap, *shared_.leaves),
         element_deadlines_(*shared_.heap) {}
   Database(const Database&) = delete;
   Database& operator=(const Database&) = delete;
@@ -80,7 +83,8 @@ class Database {
   // These keys will be looked for soon. The processor fetches the memory for all of them at the
   // same time (for the first kPrefetchKeys). It pays from two keys on.
   static constexpr size_t kPrefetchKeys = 16;
-  void Prefetch(std::span<const LocatedKey> keys) const;
+  enum class Access : uint8_t { kRead, kWrite };
+  void Prefetch(std::span<const LocatedKey> keys, Access access) const;
 
   // --- Changes. Each invalidates every Record* of this database.
 
@@ -140,7 +144,7 @@ class Database {
   Expired RemoveFirstExpired(size_t limit);
   // The record that RemoveFirstExpired will change.
   [[nodiscard]] const Record& FirstToExpire() const {
-    return *(ElementsExpireFirst() ? element_deadlines_ : deadlines_).front().record;
+    return ElementsExpireFirst() ? *element_deadlines_.front().record : deadlines_.Front();
   }
   [[nodiscard]] size_t with_element_deadlines() const { return element_deadlines_.size(); }
 
@@ -153,10 +157,9 @@ class Database {
   // `position` behind the last visited one. False: no keys are left.
   template <class Visit>
   bool VisitByDeadline(DeadlinePosition& position, Visit visit) const {
-    const Deadline* const next =
-        deadlines_.VisitFrom(position, [&](const Deadline& one) { return visit(one.record); });
+    const Record* const next = deadlines_.VisitFrom({position.at, position.key}, visit);
     if (next == nullptr) return false;
-    position = {next->at, std::string(next->record->key())};
+    position = {*next->deadline(), std::string(next->key())};
     return true;
   }
 
@@ -238,12 +241,8 @@ class Database {
   };
   // Equal deadlines are ordered by key, so the order of removal depends on the state alone.
   struct Earlier {
-    using is_transparent = void;
-    static std::string_view KeyOf(const Deadline& one) { return one.record->key(); }
-    static std::string_view KeyOf(const DeadlinePosition& one) { return one.key; }
-    template <class A, class B>
-    bool operator()(const A& a, const B& b) const {
-      return a.at != b.at ? a.at < b.at : KeyOf(a) < KeyOf(b);
+    bool operator()(const Deadline& a, const Deadline& b) const {
+      return a.at != b.at ? a.at < b.at : a.record->key() < b.record->key();
     }
   };
 
@@ -276,11 +275,7 @@ class Database {
   // So many slots are counted together, so that SlotAt looks at few of them.
   static constexpr uint32_t kSlotsInGroup = 128;
 
-  [[nodiscard]] LocatedKey Locate(std::string_view key) const {
-    const LocatedKey& current = *shared_.current_key;
-    const bool same = key.data() == current.key.data() && key.size() == current.key.size();
-    return same && !key.empty() ? current : LocatedKey(key, shared_.key_hash);
-  }
+  [[nodiscard]] LocatedKey Locate(std::string_view key) const;
   SlotTable& TableFor(const LocatedKey& at);
   void KeyCame(uint32_t slot) {
     ++count_;
@@ -293,14 +288,20 @@ class Database {
     if ((*slots_)[slot].empty()) occupied_[slot / 64] &= ~(uint64_t{1} << (slot % 64));
   }
   [[nodiscard]] Record** Place(const LocatedKey& at) const;
+  // The record's place in the index of TTLs, if a change leaves its key and deadline as they are.
+  using KeptPlace = std::optional<uint32_t>;
+  static KeptPlace PlaceToKeep(const Record& record, std::optional<UnixMs> deadline) {
+    return deadline && record.deadline() == deadline ? KeptPlace(record.index_place())
+                                                     : std::nullopt;
+  }
   // Before a change: lets the snapshot save the record, and takes it out of index and counts.
-  void Detach(Record* record);
+  void Detach(Record* record, KeptPlace kept = std::nullopt);
   // The same without the snapshot, for a record that goes to SnapshotWriter::Dispose.
-  void DetachUnchanged(Record* record);
+  void DetachUnchanged(Record* record, KeptPlace kept = std::nullopt);
   // Also without the listeners.
-  void DetachSilently(Record* record);
+  void DetachSilently(Record* record, KeptPlace kept = std::nullopt);
   // After the change: puts it back into index and counts.
-  void Attach(Record* record);
+  void Attach(Record* record, KeptPlace kept = std::nullopt);
   void Count(const Record& record);
   void Uncount(const Record& record);
   void ForgetElementDeadline(Record* record);
@@ -317,7 +318,7 @@ class Database {
   uint8_t number_;
   KeyObserver* observer_ = nullptr;
   std::unique_ptr<Slots> slots_;
-  MergingSet<Deadline, Earlier> deadlines_;
+  DeadlineIndex deadlines_;
   // The earliest deadline of each collection whose elements have deadlines.
   MergingSet<Deadline, Earlier> element_deadlines_;
   __int128 deadline_sum_ = 0;

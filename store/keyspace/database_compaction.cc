@@ -12,7 +12,7 @@ namespace {
 
 // The walk does a smaller collection at once.
 constexpr size_t kCompactedAtOnceBytes = size_t{16} << 10;
-// A search in an index of deadlines.
+// A search in the index of elements' deadlines.
 constexpr size_t kVisitsPerSearch = 4;
 
 }  // namespace
@@ -48,27 +48,22 @@ bool Database::CompactCollection(KeyPlace place, Collection::Progress& progress,
   return true;
 }
 
-void Database::BeginIndexRebuild() {
-  deadlines_.BeginRebuild();
-  element_deadlines_.BeginRebuild();
-}
+void Database::BeginIndexRebuild() { element_deadlines_.BeginRebuild(); }
 
-// The indexes compare keys, so their entries must be found while the old record is there.
+// The index of elements compares keys, so its entry must be found while the old record is there.
 void Database::MoveRecord(Record*& record, CompactionBudget& budget) {
-  const auto entry_in = [&](const auto& index, std::optional<UnixMs> at) -> const Deadline* {
-    if (!at) return nullptr;
-    budget.Visited(kVisitsPerSearch);
-    return &index.Find({*at, record});
-  };
   const Collection* const content = record->collection();
-  const Deadline* const entries[] = {
-      entry_in(deadlines_, record->deadline()),
-      entry_in(element_deadlines_, content == nullptr ? std::nullopt : content->NextDeadline())};
+  const Deadline* entry = nullptr;
+  if (const auto at = content == nullptr ? std::nullopt : content->NextDeadline()) {
+    budget.Visited(kVisitsPerSearch);
+    entry = &element_deadlines_.Find({*at, record});
+  }
   budget.Moved(record->BlockBytes());
   record = Record::Move(heap(), record);
-  for (const Deadline* const entry : entries) {
-    if (entry != nullptr) entry->record = record;
-  }
+  if (entry != nullptr) entry->record = record;
+  if (!record->has_deadline()) return;
+  budget.Visited();
+  deadlines_.Replace(record);
 }
 
 // The trees lie in the collection's own blocks, so their addresses tell whether those must move.

@@ -20,8 +20,9 @@ Keyspace::Keyspace(const KeyHash& key_hash, ChangeFeed& feed)
               &recent_,
               &uses_,
               &data_bytes_,
-              &current_key_,
-              std::make_shared<RecordHeap>()},
+              &keys_ahead_,
+              std::make_shared<RecordHeap>(),
+              std::make_shared<DeadlineLeaves>()},
       databases_(kDatabasesWithHidden) {}
 
 Keyspace::~Keyspace() {

@@ -64,9 +64,8 @@ class Keyspace {
   // MachineOptions::hash_seed.
   [[nodiscard]] uint64_t cluster_id() const { return shared_.key_hash.seed(); }
   [[nodiscard]] uint64_t HashOf(std::string_view key) const { return shared_.key_hash(key); }
-  // Databases recognise this key by its address in memory, and do not hash it again. So its bytes
-  // must not change or be freed before the next call.
-  void SetCurrentKey(const LocatedKey& key) { current_key_ = key; }
+  // For KeysAhead. Returns the one before.
+  KeysAhead* ExchangeKeysAhead(KeysAhead* keys) { return std::exchange(keys_ahead_, keys); }
 
   // FLUSHDB. A large database is freed in slices.
   void Drop(size_t number);
@@ -239,9 +238,9 @@ class Keyspace {
   uint64_t data_bytes_ = 0;
   size_t heap_bytes_ = 0;  // at the last FreeForGrowth
   size_t heap_bytes_at_snapshot_ = 0;
-  LocatedKey current_key_;
+  KeysAhead* keys_ahead_ = nullptr;
   Database::Shared shared_;
-  Compactor compactor_{*shared_.heap};
+  Compactor compactor_{*shared_.heap, *shared_.leaves};
   std::vector<std::unique_ptr<Database>> databases_;
   std::vector<std::unique_ptr<Database>> dropped_;
   UnixMs log_time_ = 0;

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // An ordered set that takes over another one in constant time. It keeps both, and merges them in
-// slices. So the pause at the end of a slot migration does not grow with the number of TTLs.
+// slices. So the pause at the end of a slot migration does not grow with the number of elements.
 // Compaction uses the same way to get new nodes for the whole set.
 #pragma once
 
 #include <absl/container/btree_set.h>
-#include <absl/container/inlined_vector.h>
 
 #include <cstddef>
 #include <cstdint>
@@ -41,24 +40,6 @@ class MergingSet {
       if (const auto found = rest.find(value); found != rest.end()) return *found;
     }
     return *merged_.find(value);
-  }
-  // Visits the elements from `first` on in order, until visit(element) is false. Returns the next
-  // element, or null.
-  template <class Key, class Visit>
-  const T* VisitFrom(const Key& first, Visit visit) const {
-    using Range = std::pair<typename Tree::const_iterator, typename Tree::const_iterator>;
-    absl::InlinedVector<Range, 2> ranges{{merged_.lower_bound(first), merged_.end()}};
-    for (const Tree& rest : rests_) ranges.emplace_back(rest.lower_bound(first), rest.end());
-    for (bool more = true;;) {
-      Range* least = nullptr;
-      for (Range& range : ranges) {
-        if (range.first == range.second) continue;
-        if (least == nullptr || Less()(*range.first, *least->first)) least = &range;
-      }
-      if (least == nullptr) return nullptr;
-      if (!more) return &*least->first;
-      more = visit(*least->first++);
-    }
   }
 
   void Insert(const T& value) { merged_.insert(value); }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/keyspace/recent_changes.h"
 
+#include <absl/container/flat_hash_set.h>
 #include <xxhash.h>
 
 #include "base/coding.h"
@@ -37,6 +38,24 @@ RecentChanges::Changed RecentChanges::ChangedSince(Index since, uint8_t database
     if (change.hash == of_key || change.hash == of_database) return Changed::kYes;
   }
   return since < forgotten_ ? Changed::kForgotten : Changed::kNo;
+}
+
+std::vector<std::string_view> RecentChanges::UnchangedSince(
+    Index since, uint8_t database, std::span<const std::string_view> keys) const {
+  absl::flat_hash_set<uint64_t> unchanged(keys.size());
+  for (const std::string_view key : keys) unchanged.insert(HashOf(database, key));
+  size_t left = changes_.size();
+  for (; left > 0; --left) {
+    const Change& change = changes_[(next_ + left - 1) % changes_.size()];
+    if (change.index <= since) break;
+    if (change.hash == HashOf(database)) return {};
+    unchanged.erase(change.hash);
+  }
+  if (left == 0 && since < forgotten_) return {};
+  std::vector<std::string_view> found(keys.begin(), keys.end());
+  std::erase_if(found,
+                [&](std::string_view key) { return !unchanged.contains(HashOf(database, key)); });
+  return found;
 }
 
 // Saves the changes from the oldest to the newest.

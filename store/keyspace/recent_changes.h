@@ -14,6 +14,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -73,6 +74,9 @@ class RecentChanges {
     kForgotten,  // not among the changes that are remembered, but there were earlier ones
   };
   [[nodiscard]] Changed ChangedSince(Index since, uint8_t database, std::string_view key) const;
+  // The keys for which that is kNo, in one pass over the changes.
+  [[nodiscard]] std::vector<std::string_view> UnchangedSince(
+      Index since, uint8_t database, std::span<const std::string_view> keys) const;
 
   [[nodiscard]] uint64_t Fingerprint() const { return fingerprint_; }
   void Save(std::string& out) const;

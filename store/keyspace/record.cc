@@ -31,8 +31,8 @@ Record* Record::Allocate(RecordHeap& heap, std::string_view key, size_t value_ro
   KV_CHECK(key.size() <= kMaxKeyBytes && value_room <= kMaxStringBytes);
   const bool is_long =
       form == Form::kLong || key.size() > kMostShortKeyBytes || value_room > kMostShortValueBytes;
-  const size_t header = (is_long ? kLongHeaderBytes : kShortHeaderBytes) +
-                        (deadline.has_value() ? sizeof(UnixMs) : 0);
+  const size_t header =
+      (is_long ? kLongHeaderBytes : kShortHeaderBytes) + (deadline.has_value() ? kTtlBytes : 0);
   auto* record = new (heap.Allocate(header + key.size() + value_room)) Record();
   record->set_epoch(epoch);
   if (is_long) {

@@ -2,9 +2,10 @@
 //
 // One key with its value, in one block of a RecordHeap.
 //
-//   | header 8 | deadline 8, if any | key | value |
-//   | header 8 | key bytes 4 | value bytes 4 | value room 4 | deadline 8, if any | key | value |
+//   | header 8 | TTL 12, if any | key | value |
+//   | header 8 | key bytes 4 | value bytes 4 | value room 4 | TTL 12, if any | key | value |
 //
+// A TTL is the deadline, and the record's place in the index (store/keyspace/deadline_list.h).
 // The second form is for keys above 255 bytes, values above 2,047 bytes, and strings that grow.
 //
 //   value, by encoding:
@@ -19,6 +20,7 @@
 // The epoch names the snapshot that has this record already: see store/keyspace/snapshot_writer.h.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
@@ -113,6 +115,11 @@ class Record {
     return next.has_value() && *next <= now;
   }
   void ChangeDeadline(UnixMs at) { std::memcpy(Bytes() + HeaderBytes(), &at, sizeof(at)); }
+  // Only with a deadline.
+  [[nodiscard]] uint32_t index_place() const {
+    return static_cast<uint32_t>(Get(HeaderBytes() + sizeof(UnixMs)));
+  }
+  void set_index_place(uint32_t place) { Set(HeaderBytes() + sizeof(UnixMs), place); }
 
   [[nodiscard]] bool is_string() const {
     return kind_ < static_cast<unsigned>(Encoding::kCollection);
@@ -147,6 +154,13 @@ class Record {
     PrefetchLine(this);
     PrefetchLine(Bytes() + kCacheLineBytes);
   }
+  // Then the rest of a string, up to a few lines.
+  void PrefetchValue() const {
+    const size_t end = std::min(KeyOffset() + key_bytes() + value_bytes(), 5 * kCacheLineBytes);
+    for (size_t at = 2 * kCacheLineBytes; at < end; at += kCacheLineBytes)
+      PrefetchLine(Bytes() + at);
+    PrefetchLine(Bytes() + end - 1);
+  }
   static constexpr unsigned kEpochBits = 9;
   static constexpr uint16_t kEpochs = 1U << kEpochBits;
   [[nodiscard]] uint16_t epoch() const { return epoch_; }
@@ -180,6 +194,7 @@ class Record {
   static constexpr size_t kLongRoomAt = 16;
   static constexpr size_t kShortHeaderBytes = 8;
   static constexpr size_t kLongHeaderBytes = 20;
+  static constexpr size_t kTtlBytes = sizeof(UnixMs) + sizeof(uint32_t);
   static constexpr size_t kCacheLineBytes = 64;
 
   Record() = default;
@@ -196,7 +211,7 @@ class Record {
   void SetValueBytes(size_t bytes);
   void StoreValue(const Value& value);
 
-  // For the lengths of the long form.
+  // For the lengths of the long form, and the place in the index.
   [[nodiscard]] size_t Get(size_t offset) const {
     uint32_t number = 0;
     std::memcpy(&number, Bytes() + offset, sizeof(number));
@@ -219,7 +234,7 @@ class Record {
     return is_long() ? kLongHeaderBytes : kShortHeaderBytes;
   }
   [[nodiscard]] size_t KeyOffset() const {
-    return HeaderBytes() + (has_deadline() ? sizeof(UnixMs) : 0);
+    return HeaderBytes() + (has_deadline() ? kTtlBytes : 0);
   }
   [[nodiscard]] char* Bytes() const {
     return const_cast<char*>(reinterpret_cast<const char*>(this));

@@ -90,7 +90,7 @@ Record** SlotTable::Find(std::string_view key, uint64_t hash) const {
   return nullptr;
 }
 
-void SlotTable::Prefetch(std::span<Probe> probes) {
+std::span<const SlotTable::Probe> SlotTable::Prefetch(std::span<Probe> probes) {
   size_t count = 0;
   bool any_directory = false;
   for (const Probe& probe : probes) {
@@ -121,6 +121,7 @@ void SlotTable::Prefetch(std::span<Probe> probes) {
   for (const Probe& probe : probes) {
     if (probe.place != nullptr) (*probe.place)->Prefetch();
   }
+  return probes;
 }
 
 void SlotTable::PrefetchPages(uint64_t from, size_t pages) const {

@@ -77,11 +77,12 @@ class SlotTable {
   struct Probe {
     const SlotTable* table;
     uint64_t hash;
-    Record* const* place;  // for Prefetch's own use
+    Record* const* place;  // set by Prefetch: probably the key's, or null
   };
   // Asks the processor to fetch the memory that Find will read. Each step needs the memory of the
-  // step before, so all probes go through one step before the next. It overwrites them.
-  static void Prefetch(std::span<Probe> probes);
+  // step before, so all probes go through one step before the next. Returns those of them
+  // whose table has records, in place of the first ones.
+  static std::span<const Probe> Prefetch(std::span<Probe> probes);
   // The key must not be there. kSorted: many keys come in hash order (a load). The directory grows
   // with the number of records, so for the first pages it is always too shallow, and pages that are
   // not touched again would stay large. With kSorted they are split when the directory doubles.

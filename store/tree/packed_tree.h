@@ -76,6 +76,14 @@ class PackedTree {
   class Builder;
 
   [[nodiscard]] bool empty() const { return root_ == nullptr; }
+  // Asks the processor to fetch the beginning of the root, without waiting.
+  void PrefetchRoot() const {
+    constexpr size_t kLineBytes = 64;
+    constexpr size_t kMostBytes = 4 * kLineBytes;
+    for (size_t at = 0; at < std::min<size_t>(bytes_ + kLineBytes - 1, kMostBytes) && !empty();
+         at += kLineBytes)
+      PrefetchLine(reinterpret_cast<const char*>(root_) + at);
+  }
   [[nodiscard]] size_t size() const;
   // The bytes of all nodes, as asked of the heap. A node with two owners counts for both.
   [[nodiscard]] size_t MemoryBytes() const { return bytes_; }

@@ -17,6 +17,7 @@ kvorum_test(store_test
     acked_trim_test.cc
     algebra_test.cc
     bad_inputs_test.cc
+    deadline_index_test.cc
     capture_test.cc
     command_test.cc
     compactor_test.cc

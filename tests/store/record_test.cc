@@ -42,7 +42,7 @@ class Kept {
 
 TEST(Record, AShortKeyAndValueHaveEightBytesMore) {
   EXPECT_EQ(Kept("key:000000000001", std::string(64, 'v'))->AllocatedBytes(), 88U);
-  EXPECT_EQ(Kept("key:000000000001", std::string(64, 'v'), 5)->AllocatedBytes(), 96U);
+  EXPECT_EQ(Kept("key:000000000001", std::string(64, 'v'), 5)->AllocatedBytes(), 100U);
   EXPECT_EQ(Kept("counter", "12345")->AllocatedBytes(), 8 + 7 + 8U);
 }
 
@@ -54,7 +54,7 @@ TEST(Record, LengthsAtTheEdgeOfTheShortForm) {
         Kept record(std::string(key, 'k'), std::string(value, 'v'), deadline);
         const bool is_long = key > 255 || value > 2047;
         EXPECT_EQ(record->AllocatedBytes(),
-                  (is_long ? 20U : 8U) + (expires ? 8U : 0U) + key + value);
+                  (is_long ? 20U : 8U) + (expires ? 12U : 0U) + key + value);
         EXPECT_EQ(record->key(), std::string(key, 'k'));
         EXPECT_EQ(record.Text(), std::string(value, 'v'));
         EXPECT_EQ(record->deadline(), deadline);
