@@ -56,6 +56,7 @@ target_compile_definitions(kvorum-server-older PRIVATE KVORUM_LEVEL_KNOWN=2)
 kvorum_e2e(sharded_upgrade_test upgrade_test ALONE WITH ${SERVER})
 kvorum_e2e(cluster_import_test hardening_test slot_migration_test WITH ${SERVER})
 kvorum_e2e(cluster_jobs_test restore_model_test tool_connections_test WITH ${SERVER})
+kvorum_e2e(mixed_expiry_test WITH ${SERVER})
 kvorum_e2e(mixed_startup_test rejoin_test released_data_test released_scripts_test WITH ${SERVER})
 set_tests_properties(cluster_jobs_test rejoin_test released_data_test sharded_upgrade_test
   PROPERTIES TIMEOUT 600)
@@ -133,3 +134,8 @@ add_dependencies(kvorum-server kvorum_slow_disk)
 add_library(kvorum_thread_limit MODULE thread_limit.cc)
 set_target_properties(kvorum_thread_limit PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 add_dependencies(kvorum-server kvorum_thread_limit)
+
+# Preloaded by mixed_expiry_test.py.
+add_library(kvorum_late_clock MODULE late_clock.cc)
+set_target_properties(kvorum_late_clock PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+add_dependencies(kvorum-server kvorum_late_clock)
