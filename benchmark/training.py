@@ -41,6 +41,8 @@ ROWS = (
     "SET {m} {v}", "GET {m}", "GET {m}; SET {m} {v}", "GET missing:{i}", "SET ttl:{i} {v} EX 100; GET ttl:{i}",
     "SETEX ttl:{i} 100 {fragment}", "PSETEX brief:{i} 20 {v}", "SET lock:{i} {i} NX PX 1000; SETNX lock:{i} 1",
     "SET page:{few} {page}", "GET page:{few}", "MSET {m} {v} other:{i} {v}; MGET {m} other:{i} missing",
+    "MGET" + " {m} ttl:{i} other:{i}" * 7, "EXISTS" + " {m} ttl:{i}" * 10, "MSET" + " ttl:{i} {v} other:{i} {v}" * 10,
+    "MULTI;" + "GET {m}; GET ttl:{i};" * 5 + "EXEC", "SET ttl:{i} {v} EX 1{i}; EXPIRE ttl:{i} 2{i}",
     "INCR count:{i}; INCRBY count:{i} 5; DECR count:{i}", "EXISTS {m}; TYPE {m}; STRLEN {m}; PING",
     "EXPIRE ttl:{i} 200; TTL ttl:{i}; PEXPIRE ttl:{i} 100000; PTTL ttl:{i}; GETEX ttl:{i} EX 100",
     "SET gone:{i} {v}; DEL gone:{i}; APPEND gone:{i} x; UNLINK gone:{i}",
@@ -74,11 +76,11 @@ def check(replies: Iterable[object], about: str) -> None:
             raise RuntimeError(f"{about}: {reply}")
 
 
-def drive(clients: Sequence[Client], row: str, size: int, depth: int, seconds: float) -> None:
+def drive(clients: Sequence[Client], row: str, size: int, depth: int, seconds: float, variants: int = 2000) -> None:
     """Each client sends `depth` calls of the row at once, and then all read their replies."""
     count = depth * (row.count(";") + 1)
     pipelines = itertools.cycle([b"".join(Client.encode(one) for _ in range(depth) for one in commands(row, size))
-                                 for _ in range(min(size, 2000) // depth + 1)])
+                                 for _ in range(min(size, variants) // depth + 1)])
     end = time.monotonic() + seconds
     while time.monotonic() < end:
         for client in clients:
@@ -96,6 +98,12 @@ def train_families(client: Client, seconds: float) -> None:
     client("FLUSHALL")
 
 
+def train_many_keys(clients: Sequence[Client], seconds: float) -> None:
+    """Keys are fetched ahead only in a large database, and only many TTLs split and merge their index."""
+    for row in ("SET ttl:{i} {v} EX 100", "EXPIRE ttl:{i} 200", "EXPIRE ttl:{i} 2{i}", "GET ttl:{i}"):
+        drive(clients, row, KEYS, 50, seconds / 4, variants=KEYS)
+
+
 def train_rows(cluster: Cluster, seconds: float) -> None:
     leader, follower = cluster.wait_for_leader(), cluster.wait_for_follower()
     with contextlib.ExitStack() as stack:
@@ -111,6 +119,8 @@ def train_rows(cluster: Cluster, seconds: float) -> None:
             drive(at_leader, row, KEYS, 1, seconds)
             drive(at_leader[:8], row, KEYS, 16, seconds)
             drive(at_follower[:8], row, KEYS, 2, seconds / 2)
+        admin("CONFIG", "SET", "maxmemory", "10gb", "maxmemory-policy", "allkeys-lru")
+        train_many_keys(at_leader[:8], 10 * seconds)
         admin("CONFIG", "SET", "maxmemory", "4mb", "maxmemory-policy", "allkeys-lru")
         drive(at_leader[:8], "SET full:{i} {fragment}{fragment}{fragment}; GET {m}", KEYS, 16, 10 * seconds)
         admin("CONFIG", "SET", "maxmemory", 0)

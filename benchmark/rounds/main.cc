@@ -6,6 +6,7 @@
 //   queue        BRPOP of one client, which waits, and LPUSH of another
 //   channel      PUBLISH, until each subscriber has the message
 //   pipeline     the inline commands of --commands, so many --times, in one write
+//   keys         the same in RESP, with other keys each time (benchmark/rounds/template.h)
 //
 // The next round of a group begins when the last one has ended. Any error ends the program, because
 // the figures would mean something else.
@@ -27,16 +28,18 @@
 #include "benchmark/load/replies.h"
 #include "benchmark/load/request.h"
 #include "benchmark/load/worker.h"
+#include "benchmark/rounds/template.h"
 
 namespace kvorum::load {
 namespace {
 
 constexpr std::string_view kUsage =
-    "kvorum-rounds --port P --kind transaction|queue|channel|pipeline [--groups 50]\n"
+    "kvorum-rounds --port P --kind transaction|queue|channel|pipeline|keys [--groups 50]\n"
     "              [--subscribers 100] [--duration 3] [--value-size 64]\n"
-    "              [--commands 'GET k;SET k v'] [--times 1]\n"
+    "              [--commands 'GET k;SET k v'] [--times 1] [--rounds 0]\n"
+    "              [--keys 100000] [--first 0] [--stride 0]\n"
     "Prints one JSON object: rounds a second, and latencies in microseconds.\n";
-constexpr std::string_view kKinds[] = {"transaction", "queue", "channel", "pipeline"};
+constexpr std::string_view kKinds[] = {"transaction", "queue", "channel", "pipeline", "keys"};
 constexpr size_t kWritesOfTransaction = 10;
 constexpr int kPatienceMs = 5000;
 
@@ -50,6 +53,7 @@ struct Shape {
   uint64_t subscribers = 0;  // of each group
   std::string value;
   std::string pipeline;  // inline commands, one in each line
+  Template* with_keys = nullptr;
 };
 
 std::string PipelineOf(std::string commands, size_t times) {
@@ -92,6 +96,9 @@ class Group {
     } else if (shape_.kind == "pipeline") {
       out += shape_.pipeline;
       owed_ = static_cast<uint64_t>(std::ranges::count(shape_.pipeline, '\n'));
+    } else if (shape_.kind == "keys") {
+      out += shape_.with_keys->Next();
+      owed_ = shape_.with_keys->commands();
     } else if (shape_.kind == "queue") {
       AppendRequest(links_[0]->out(), {"BRPOP", name_, "0"});
       AppendRequest(out, {"LPUSH", name_, shape_.value});
@@ -112,7 +119,8 @@ class Group {
     Reply reply;
     size_t done = 0;
     while (ScanReply(link.in().substr(done), reply) == ReplyState::kComplete) {
-      if (reply.kind == '-' || (reply.null && shape_.kind != "pipeline")) Fail(reply.line);
+      if (reply.kind == '-' || (reply.null && shape_.kind != "pipeline" && shape_.kind != "keys"))
+        Fail(reply.line);
       if (owed_ == 0) Fail("more replies than commands");
       done += reply.bytes;
       --owed_;
@@ -132,21 +140,24 @@ class Group {
   int64_t began_ns_ = 0;
 };
 
+double NumberIn(const std::string& text) {
+  double value = 0;
+  const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), value);
+  if (failure != std::errc() || end != text.data() + text.size() || value < 0) {
+    Fail("no number: " + text);
+  }
+  return value;
+}
+
 int Run(std::map<std::string, std::string, std::less<>>& options) {
-  const auto number = [&](std::string_view name) {
-    const std::string& text = options.at(std::string(name));
-    double value = 0;
-    const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), value);
-    if (failure != std::errc() || end != text.data() + text.size() || value < 0) {
-      Fail("no number: " + text);
-    }
-    return value;
-  };
-  const Shape shape{
-      .kind = options["--kind"],
-      .subscribers = static_cast<uint64_t>(number("--subscribers")),
-      .value = std::string(static_cast<size_t>(number("--value-size")), 'v'),
-      .pipeline = PipelineOf(options["--commands"], static_cast<size_t>(number("--times")))};
+  const auto number = [&](const char* name) { return NumberIn(options.at(name)); };
+  const auto whole = [&](const char* name) { return static_cast<uint64_t>(number(name)); };
+  Shape shape{.kind = options["--kind"],
+              .subscribers = whole("--subscribers"),
+              .value = std::string(whole("--value-size"), 'v'),
+              .pipeline = PipelineOf(options["--commands"], whole("--times"))};
+  Template with_keys(shape.pipeline, {whole("--keys"), whole("--first"), whole("--stride")});
+  shape.with_keys = &with_keys;
   if (std::ranges::count(kKinds, shape.kind) == 0) Fail(kUsage);
   const Address address{"127.0.0.1", static_cast<uint16_t>(number("--port"))};
   const int epoll = epoll_create1(EPOLL_CLOEXEC);
@@ -161,8 +172,10 @@ int Run(std::map<std::string, std::string, std::less<>>& options) {
   auto latencies = std::make_unique<Histogram>();
   int64_t last_ns = start_ns;
   size_t running = 0;
+  uint64_t rounds_left = whole("--rounds") == 0 ? UINT64_MAX : whole("--rounds");
   const auto begin = [&](Group& group, int64_t now_ns) {
-    if (now_ns >= end_ns) return;
+    if (now_ns >= end_ns || rounds_left == 0) return;
+    --rounds_left;
     group.Begin(now_ns);
     ++running;
   };
@@ -214,7 +227,11 @@ int main(int argc, char** argv) {
                                                           {"--duration", "3"},
                                                           {"--value-size", "64"},
                                                           {"--commands", "GET k;SET k v"},
-                                                          {"--times", "1"}};
+                                                          {"--times", "1"},
+                                                          {"--rounds", "0"},
+                                                          {"--keys", "100000"},
+                                                          {"--first", "0"},
+                                                          {"--stride", "0"}};
   for (int i = 1; i + 1 < argc; i += 2) {
     const auto option = options.find(std::string_view(argv[i]));
     if (option == options.end()) kvorum::load::Fail(kvorum::load::kUsage);
