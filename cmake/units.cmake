@@ -12,7 +12,7 @@ set(KVORUM_EDITED "" CACHE STRING "Sources to compile outside their units, relat
 # Nearly every source of some folders has one of these names. Macros make each of them unique.
 set(KVORUM_COMMON_NAMES kRows kScenarios)
 # Several sources define overloads of these, which can share a unit.
-set(KVORUM_OVERLOADED_NAMES LoadRdb SaveRdb)
+set(KVORUM_OVERLOADED_NAMES LoadRdb)
 
 # The functions, types and constants that a source defines. clang-format begins their lines in the
 # first column.

@@ -45,6 +45,7 @@ kvorum_library(store
     hashes/hash_expiry.cc
     hashes/hash_extended.cc
     hashes/hash_iteration.cc
+    hashes/hash_type.cc
     hashes/hash_value.cc
     hashes/hashes.cc
     hashes/rdb_hash.cc
@@ -54,7 +55,6 @@ kvorum_library(store
     keys/iteration.cc
     keys/keys.cc
     keys/object.cc
-    keys/rdb_slices.cc
     keys/rdb_writer.cc
     keys/sort.cc
     keys/waiting_pops.cc
@@ -91,6 +91,7 @@ kvorum_library(store
     keyspace/uses.cc
     lists/list_edits.cc
     lists/list_moves.cc
+    lists/list_type.cc
     lists/list_value.cc
     lists/lists.cc
     lists/rdb_list.cc
@@ -132,9 +133,11 @@ kvorum_library(store
     sets/set_builder.cc
     sets/set_merge.cc
     sets/set_picks.cc
+    sets/set_type.cc
     sets/set_value.cc
     sets/sets.cc
     streams/consumer_groups.cc
+    streams/large_stream.cc
     streams/pending_entries.cc
     streams/producer_ids.cc
     streams/rdb_stream.cc
@@ -148,6 +151,7 @@ kvorum_library(store
     streams/stream_release.cc
     streams/stream_replies.cc
     streams/stream_trim.cc
+    streams/stream_type.cc
     streams/stream_value.cc
     streams/streams.cc
     strings/bit_offset.cc
@@ -161,7 +165,9 @@ kvorum_library(store
     strings/hyperloglogs.cc
     strings/lcs.cc
     strings/string_parts.cc
+    strings/string_type.cc
     strings/strings.cc
+    tree/collection.cc
     tree/packed_tree.cc
     tree/packed_tree_changes.cc
     tree/packed_tree_invariants.cc
@@ -177,6 +183,7 @@ kvorum_library(store
     zsets/zset_range.cc
     zsets/zset_ranges.cc
     zsets/zset_removals.cc
+    zsets/zset_type.cc
     zsets/zset_value.cc
     zsets/zsets.cc
     entry/as_user.cc

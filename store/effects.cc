@@ -8,6 +8,7 @@
 #include "resp/format.h"
 #include "store/command/call.h"
 #include "store/command/opcode.h"
+#include "store/command/type_row.h"
 #include "store/hashes/fields_clause.h"
 #include "store/hashes/hash_value.h"
 #include "store/rdb/rdb.h"

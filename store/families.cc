@@ -1,56 +1,32 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/command/families.h"
 
+#include <algorithm>
 #include <array>
+#include <iterator>
+#include <vector>
+
+#include "store/command/type_row.h"
+#include "store/geo/geo_tables.h"
+#include "store/keys/key_tables.h"
+#include "store/lua/lua_tables.h"
 
 namespace kvorum::store {
 
 std::span<const std::span<const CommandRow>> StoreFamilies() {
-  static const std::array families = {StringCommands(),
-                                      StringPartCommands(),
-                                      CounterCommands(),
-                                      KeyCommands(),
-                                      ExpiryCommands(),
-                                      IterationCommands(),
-                                      DatabaseCommands(),
-                                      ObjectCommands(),
-                                      SetCommands(),
-                                      WaitingPopCommands(),
-                                      ScriptCommands(),
-                                      FunctionCommands(),
-                                      StreamCommands(),
-                                      StreamReadCommands(),
-                                      ConsumerGroupCommands(),
-                                      PendingEntryCommands(),
-                                      StreamInfoCommands(),
-                                      ListCommands(),
-                                      ListEditCommands(),
-                                      ListMoveCommands(),
-                                      HashCommands(),
-                                      HashIterationCommands(),
-                                      HashExpiryCommands(),
-                                      HashExtendedCommands(),
-                                      BitCommands(),
-                                      BitfieldCommands(),
-                                      LcsCommands(),
-                                      HyperLogLogCommands(),
-                                      SortCommands(),
-                                      DumpCommands(),
-                                      SetPickCommands(),
-                                      SetAlgebraCommands(),
-                                      ZsetCommands(),
-                                      ZsetRangeCommands(),
-                                      ZsetRemovalCommands(),
-                                      ZsetAlgebraCommands(),
-                                      GeoCommands(),
-                                      GeoSearchCommands(),
-                                      ReplicaOfCommands(),
-                                      ComparisonCommands(),
-                                      BoundedCounterCommands(),
-                                      StreamDeletionCommands(),
-                                      StreamReleaseCommands(),
-                                      StreamIdempotenceCommands(),
-                                      CaptureCommands()};
+  static const std::vector<std::span<const CommandRow>> families = [] {
+    std::vector<std::span<const CommandRow>> all;
+    const auto add = [&all](std::span<const CommandTable> tables) {
+      std::ranges::transform(tables, std::back_inserter(all),
+                             [](CommandTable table) { return table(); });
+    };
+    for (const TypeRow* const type : TypeRows()) add(type->commands);
+    add(kKeyTables);
+    add(kGeoTables);
+    add(kLuaTables);
+    all.insert(all.end(), {ReplicaOfCommands(), CaptureCommands()});
+    return all;
+  }();
   return families;
 }
 

@@ -1,60 +1,72 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "store/tree/collection.h"
+//
+// The list of all types. A new one is a row here.
+#include <algorithm>
+#include <array>
 
-#include "store/hashes/hash_value.h"
-#include "store/lists/list_value.h"
-#include "store/sets/set_value.h"
-#include "store/streams/stream_value.h"
-#include "store/zsets/zset_value.h"
+#include "base/check.h"
+#include "store/command/type_row.h"
+#include "store/hashes/hash_type.h"
+#include "store/lists/list_type.h"
+#include "store/sets/set_type.h"
+#include "store/streams/stream_type.h"
+#include "store/strings/string_type.h"
+#include "store/zsets/zset_type.h"
 
 namespace kvorum::store {
+namespace {
 
-std::string_view TypeName(Type type) {
-  switch (type) {
-    case Type::kString:
-      return "string";
-    case Type::kList:
-      return "list";
-    case Type::kSet:
-      return "set";
-    case Type::kZset:
-      return "zset";
-    case Type::kHash:
-      return "hash";
-    case Type::kStream:
-      return "stream";
+constexpr const TypeRow* kTypeRows[] = {&kStringType, &kListType, &kSetType,
+                                        &kZsetType,   &kHashType, &kStreamType};
+
+// A record has four bits for its type, and one value of them is taken.
+constexpr size_t kLastTypeNumber = 14;
+
+std::array<const TypeRow*, kLastTypeNumber + 1> RowsByNumber() {
+  std::array<const TypeRow*, kLastTypeNumber + 1> rows{};
+  for (const TypeRow* const row : kTypeRows) {
+    const auto number = static_cast<size_t>(row->type);
+    KV_CHECK_MSG(number >= 1 && number <= kLastTypeNumber && rows[number] == nullptr, row->name);
+    KV_CHECK_MSG(row->comparison.content_command != nullptr, row->name);
+    KV_CHECK_MSG(
+        row->type == Type::kString ||
+            (row->create != nullptr && row->load_rdb != nullptr && row->write_rdb != nullptr),
+        row->name);
+    rows[number] = row;
   }
-  return "none";
+  return rows;
 }
+
+template <class Is>
+const TypeRow* FindTypeIf(const Is& is) {
+  const auto* const found = std::ranges::find_if(kTypeRows, is);
+  return found == std::end(kTypeRows) ? nullptr : *found;
+}
+
+}  // namespace
+
+std::span<const TypeRow* const> TypeRows() { return kTypeRows; }
+
+const TypeRow* FindType(Type type) {
+  static const auto rows = RowsByNumber();
+  const auto number = static_cast<size_t>(type);
+  return number < rows.size() ? rows[number] : nullptr;
+}
+
+const TypeRow* FindType(std::string_view name) {
+  return FindTypeIf([name](const TypeRow* row) { return row->name == name; });
+}
+
+const TypeRow* FindType(RdbType type) {
+  return FindTypeIf(
+      [type](const TypeRow* row) { return std::ranges::count(row->rdb_types, type) > 0; });
+}
+
+std::string_view TypeName(Type type) { return FindType(type)->name; }
 
 Collection* NewCollection(Type type, RecordHeap& heap) {
-  switch (type) {
-    case Type::kList:
-      return ListValue::New(heap);
-    case Type::kSet:
-      return SetValue::New(heap);
-    case Type::kHash:
-      return HashValue::New(heap);
-    case Type::kStream:
-      return StreamValue::New(heap);
-    case Type::kZset:
-      return ZsetValue::New(heap);
-    case Type::kString:
-      break;
-  }
-  return nullptr;
-}
-
-uint64_t SaveTree(const PackedTree& tree, uint64_t from, size_t budget, std::string& out) {
-  const size_t end = out.size() + budget;
-  for (auto at = tree.At(from); !at.AtEnd();) {
-    PutString(out, *at);
-    at.Next();
-    ++from;
-    // At least one element: otherwise the next part would begin at the same place.
-    if (out.size() >= end && !at.AtEnd()) return from;
-  }
-  return Collection::kSaved;
+  const TypeRow* const row = FindType(type);
+  return row == nullptr || row->create == nullptr ? nullptr : row->create(heap);
 }
 
 }  // namespace kvorum::store

@@ -2,70 +2,46 @@
 #include "server/tool/compare.h"
 
 #include <algorithm>
-#include <cstdlib>
 
 #include "resp/format.h"
 #include "resp/reply_reader.h"
+#include "store/command/type_row.h"
 #include "store/entry/import.h"
+#include "store/hashes/hash_type.h"
 
 namespace kvorum::server {
 namespace {
 
-// More would block the source for too long. Of a larger hash or set, only the size is compared.
-constexpr int64_t kMostElements = 1000;
-constexpr int64_t kMostBytes = int64_t{1} << 16;
 constexpr size_t kKeysAtOnce = 100;
 constexpr int kReadsInPause = 4;
 
-// In a form that does not depend on the server.
-struct Value {
+struct Value : store::ShownValue {
   std::string type;
-  int64_t size = 0;
-  std::vector<std::string> sequence;
-  std::map<std::string, std::string> members;  // of a hash, a set or a sorted set
 
-  friend bool operator==(const Value&, const Value&) = default;
+  // Null: the key is absent, or Kvorum lacks its type.
+  [[nodiscard]] const store::TypeRow* row() const { return store::FindType(type); }
 };
 
 Command SizeQuestion(const std::string& key, const Value& value) {
-  constexpr std::pair<std::string_view, const char*> kCommands[] = {
-      {"string", "STRLEN"}, {"list", "LLEN"}, {"set", "SCARD"},
-      {"zset", "ZCARD"},    {"hash", "HLEN"}, {"stream", "XLEN"}};
-  for (const auto& [type, command] : kCommands) {
-    if (type == value.type) return {command, key};
-  }
-  return {"EXISTS", key};
+  if (value.row() == nullptr) return {"EXISTS", key};
+  return {std::string(value.row()->comparison.size_command), key};
 }
 
 Command ContentQuestion(const std::string& key, const Value& value) {
-  const std::string last = std::to_string(kMostElements - 1);
-  if (value.type == "string") return {"GETRANGE", key, "0", std::to_string(kMostBytes - 1)};
-  if (value.type == "list") return {"LRANGE", key, "0", last};
-  if (value.type == "zset") return {"ZRANGE", key, "0", last, "WITHSCORES"};
-  if (value.type == "stream") return {"XRANGE", key, "-", "+", "COUNT", last};
-  if (value.size <= kMostElements && value.type == "hash") return {"HGETALL", key};
-  if (value.size <= kMostElements && value.type == "set") return {"SMEMBERS", key};
-  return {"TYPE", key};
-}
-
-// Servers print the same score with different digits.
-std::string ScoreBytes(const std::string& text) {
-  const double score = std::strtod(text.c_str(), nullptr) + 0.0;
-  return {reinterpret_cast<const char*>(&score), sizeof(score)};
+  Command command;
+  if (value.row() != nullptr) command = value.row()->comparison.content_command(key, value.size);
+  return command.empty() ? Command{"TYPE", key} : command;
 }
 
 void TakeContent(std::vector<std::string> content, Value& value) {
-  if (value.type == "set") {
-    for (std::string& member : content) value.members[std::move(member)];
-  } else if (value.type == "hash" || value.type == "zset") {
-    for (size_t i = 0; i + 1 < content.size(); i += 2)
-      value.members[content[i]] =
-          value.type == "zset" ? ScoreBytes(content[i + 1]) : content[i + 1];
-  } else if (value.type == "string" && !content.empty() && content[0].starts_with("HYLL")) {
-    value.size = 0;  // the bytes of a HyperLogLog depend on the server's settings
-  } else {
-    value.sequence = std::move(content);
-  }
+  value.content = std::move(content);
+}
+
+bool Agree(const Value& original, const Value& copy) {
+  if (original.type != copy.type) return false;
+  if (original.row() == nullptr) return original.type == "none";
+  const auto agree = original.row()->comparison.agree;
+  return agree != nullptr ? agree(original, copy) : original == copy;
 }
 
 Result<std::vector<Value>> ReadValues(RoutedClient& server, uint8_t database,
@@ -102,17 +78,17 @@ Result<std::vector<Value>> ReadValues(RoutedClient& server, uint8_t database,
 bool MayHaveExpired(RoutedClient& target, uint8_t database, const std::string& key,
                     const Value& original, const Value& copy) {
   if (original.type == "none" || original.size == 0) return true;
-  if (original.type != "hash" || copy.type != "hash" ||
-      !std::ranges::includes(copy.members, original.members))
-    return false;
-  return std::ranges::all_of(copy.members,
-                             [&](const auto& field) {
-                               if (original.members.contains(field.first)) return true;
-                               const auto at = target.Demand(
-                                   database, {{"HPEXPIRETIME", key, "FIELDS", "1", field.first}});
-                               return at.ok() && at.value()[0] != "-1";
-                             }) &&
-         copy.members.size() > original.members.size();
+  if (original.row() != &store::kHashType || copy.row() != &store::kHashType) return false;
+  const auto originals = store::ShownFields(original);
+  const auto copies = store::ShownFields(copy);
+  const auto may_be_missing = [&](const auto& field) {
+    if (originals.contains(field.first)) return true;
+    const auto at =
+        target.Demand(database, {{"HPEXPIRETIME", key, "FIELDS", "1", std::string(field.first)}});
+    return at.ok() && at.value()[0] != "-1";
+  };
+  return copies.size() > originals.size() && std::ranges::includes(copies, originals) &&
+         std::ranges::all_of(copies, may_be_missing);
 }
 
 }  // namespace
@@ -126,7 +102,7 @@ Result<ValueComparison::Keys> ValueComparison::Differing(uint8_t database, const
   for (size_t i = 0; i < keys.size(); ++i) {
     const Value& original = originals.value()[i];
     const Value& copy = copies.value()[i];
-    if (original != copy && !MayHaveExpired(target_, database, keys[i], original, copy))
+    if (!Agree(original, copy) && !MayHaveExpired(target_, database, keys[i], original, copy))
       differing.push_back(keys[i]);
   }
   return differing;

@@ -7,7 +7,6 @@
 
 #include <string>
 
-#include "server/tool/large_stream.h"
 #include "server/tool/routed_client.h"
 #include "store/machine.h"
 
@@ -20,7 +19,6 @@ struct KeyCopy {
   bool absolute = false;  // `ttl` is a Unix time
   UnixMs later = 0;       // is added to the deadlines of hash fields
   bool replace = false;
-  const store::StreamValue* stream = nullptr;  // the value, if it is a large stream
 };
 
 [[nodiscard]] bool CanTravelInParts(store::Machine& source, const KeyCopy& key);

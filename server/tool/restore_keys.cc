@@ -5,7 +5,6 @@
 // their deadlines, as when Redis loads the file.
 #include <algorithm>
 #include <iostream>
-#include <map>
 
 #include "resp/format.h"
 #include "resp/reply_reader.h"
@@ -19,9 +18,7 @@
 #include "server/tool/slot_merge.h"
 #include "server/tool/state.h"
 #include "store/keyspace/glob.h"
-#include "store/keyspace/record.h"
 #include "store/keyspace/slot.h"
-#include "store/streams/stream_value.h"
 
 namespace kvorum::server {
 namespace {
@@ -95,8 +92,7 @@ class KeyRestorer {
                       .ttl = deadline <= 0 ? 0 : std::max<UnixMs>(ttl, 1),
                       .absolute = choice_.keeps_deadlines,
                       .later = std::max<UnixMs>(later, 0),
-                      .replace = choice_.replaces,
-                      .stream = large ? FindLargeStream(name) : nullptr};
+                      .replace = choice_.replaces};
     if (large && CanTravelInParts(source_, key)) {
       const Result<bool> copied = CopyInParts(source_, key, target_);
       if (copied.ok()) return Count(name, copied.value());
@@ -119,21 +115,6 @@ class KeyRestorer {
   bool IsLarge(const std::string& name) {
     const int64_t bytes = MemoryOf(source_, database_, name);
     return bytes > kNeverLargeBytes && bytes > std::min(kLargeKeyBytes, MostArgumentBytes() / 4);
-  }
-
-  // The machine hands out values only in a pass over all keys, so one pass finds all streams.
-  const store::StreamValue* FindLargeStream(const std::string& name) {
-    if (ReadFrom(source_, database_, {"type", name})[0] != "stream") return nullptr;
-    if (streams_.empty()) {
-      source_.ForEachRecord([this](uint8_t database, const store::Record& record) {
-        if (record.type() != store::Type::kStream) return;
-        const auto* const stream = static_cast<const store::StreamValue*>(record.collection());
-        if (stream->MemoryBytes() > kNeverLargeBytes / 2)
-          streams_[{database, std::string(record.key())}] = stream;
-      });
-    }
-    const auto found = streams_.find({database_, name});
-    return found == streams_.end() ? nullptr : found->second;
   }
 
   // At least kMostBytes. The default if the user may not ask.
@@ -190,7 +171,6 @@ class KeyRestorer {
   UnixMs then_ = 0;  // TTLs count from here
   uint8_t database_ = 0;
   int64_t most_argument_bytes_ = 0;
-  std::map<std::pair<uint8_t, std::string>, const store::StreamValue*> streams_;
   std::vector<Command> commands_;
   size_t bytes_ = 0;
   size_t restored_ = 0;

@@ -293,6 +293,9 @@ struct CommandRow {
   }
 };
 
+// Returns a constexpr table, which stands at the end of its handlers' file.
+using CommandTable = std::span<const CommandRow> (*)();
+
 // Why a row is wrong, or nullptr. ValidRows uses it at compile time. Whether the row has the
 // handler of its route is checked when the index is built: with the undefined behaviour sanitizer,
 // g++ does not take the address of a template for a constant (GCC bug 71962).

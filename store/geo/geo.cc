@@ -6,8 +6,9 @@
 #include <string>
 
 #include "store/command/call.h"
-#include "store/command/families.h"
+#include "store/command/opcode.h"
 #include "store/geo/geo_options.h"
+#include "store/geo/geo_tables.h"
 #include "store/geo/geohash.h"
 #include "store/zsets/zadd.h"
 #include "store/zsets/zset_value.h"

@@ -7,9 +7,10 @@
 #include <vector>
 
 #include "store/command/call.h"
-#include "store/command/families.h"
+#include "store/command/opcode.h"
 #include "store/geo/geo_finder.h"
 #include "store/geo/geo_options.h"
+#include "store/geo/geo_tables.h"
 #include "store/geo/geohash.h"
 #include "store/geo/polygon.h"
 #include "store/keyspace/key_events.h"

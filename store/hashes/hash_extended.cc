@@ -4,8 +4,9 @@
 // HGETDEL, as in Valkey 9.1.
 #include "store/command/call.h"
 #include "store/command/expiry_time.h"
-#include "store/command/families.h"
+#include "store/command/opcode.h"
 #include "store/hashes/fields_clause.h"
+#include "store/hashes/hash_type.h"
 #include "store/hashes/hash_value.h"
 #include "store/keyspace/key_events.h"
 

@@ -7,9 +7,9 @@
 
 #include "store/command/call.h"
 #include "store/command/element_scan.h"
-#include "store/command/families.h"
 #include "store/command/options.h"
 #include "store/command/picks.h"
+#include "store/hashes/hash_type.h"
 #include "store/hashes/hash_value.h"
 
 namespace kvorum::store {

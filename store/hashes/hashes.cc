@@ -5,8 +5,9 @@
 
 #include "store/command/call.h"
 #include "store/command/decimal.h"
-#include "store/command/families.h"
+#include "store/command/opcode.h"
 #include "store/command/options.h"
+#include "store/hashes/hash_type.h"
 #include "store/hashes/hash_value.h"
 #include "store/keyspace/key_events.h"
 

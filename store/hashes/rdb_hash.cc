@@ -6,6 +6,7 @@
 //   Redis 7.4    the earliest deadline, 8 bytes; then each field, behind its own as a length: 0 for
 //                none, or how much later it is, plus 1. When packed, it follows the value as a
 //                whole.
+#include "store/hashes/hash_type.h"
 #include "store/hashes/hash_value.h"
 #include "store/rdb/packed_entries.h"
 #include "store/rdb/rdb.h"
@@ -75,17 +76,58 @@ bool LoadOfRedis(RdbReader& in, HashValue& hash) {
   return in.ok();
 }
 
-}  // namespace
+class HashRdbWriter final : public RdbValueWriter {
+ public:
+  HashRdbWriter(const HashValue& hash, const RdbPurpose& purpose)
+      : hash_(hash),
+        now_(purpose.now),
+        type_(!hash.NextDeadline()              ? RdbType::kHash
+              : purpose.form == RdbForm::kRedis ? RdbType::kHashWithDeadlinesOfRedis
+                                                : RdbType::kHashWithDeadlines),
+        first_deadline_(std::min(hash.NextDeadline().value_or(0), kLastFieldDeadlineOfRedis)) {}
 
-void SaveRdb(const HashValue& hash, UnixMs now, std::string& out) {
-  const bool deadlines = hash.NextDeadline().has_value();
-  PutU8(out, static_cast<uint8_t>(deadlines ? RdbType::kHashWithDeadlines : RdbType::kHash));
-  PutRdbLength(out, hash.SizeAt(now));
-  hash.ForEach(now, [&](const HashField& field) {
+  [[nodiscard]] RdbType type() const override { return type_; }
+
+  // DUMP lists fields with deadlines by their names, and a file by their deadlines.
+  bool Next(size_t budget, std::string& out) override {
+    const size_t begin = out.size();
+    if (rank_ == 0) {
+      if (type_ == RdbType::kHashWithDeadlinesOfRedis) PutFixed(out, first_deadline_);
+      PutRdbLength(out, hash_.SizeAt(now_.value_or(0)));
+    }
+    if (now_ || (type_ == RdbType::kHash && budget == SIZE_MAX)) {
+      hash_.ForEach(now_.value_or(0), [&](const HashField& field) { Append(field, out); });
+      return false;
+    }
+    while (rank_ < hash_.size()) {
+      Append(hash_.At(rank_++, 0), out);
+      if (out.size() - begin >= budget) break;
+    }
+    return rank_ < hash_.size();
+  }
+
+ private:
+  void Append(const HashField& field, std::string& out) const {
+    if (type_ == RdbType::kHashWithDeadlinesOfRedis) {
+      const UnixMs deadline = std::min(field.deadline.value_or(0), kLastFieldDeadlineOfRedis);
+      PutRdbLength(out, field.deadline ? deadline - first_deadline_ + 1 : 0);
+    }
     PutRdbString(out, field.name);
     PutRdbString(out, field.value);
-    if (deadlines) PutFixed(out, field.deadline.value_or(kNoDeadline));
-  });
+    if (type_ == RdbType::kHashWithDeadlines) PutFixed(out, field.deadline.value_or(kNoDeadline));
+  }
+
+  const HashValue& hash_;
+  std::optional<UnixMs> now_;
+  RdbType type_;
+  UnixMs first_deadline_;
+  size_t rank_ = 0;
+};
+
+}  // namespace
+
+std::unique_ptr<RdbValueWriter> WriteHashRdb(const Collection& hash, const RdbPurpose& purpose) {
+  return std::make_unique<HashRdbWriter>(static_cast<const HashValue&>(hash), purpose);
 }
 
 bool LoadRdb(RdbType type, RdbReader& in, HashValue& hash) {

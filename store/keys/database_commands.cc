@@ -5,8 +5,9 @@
 #include "store/command/apply_position.h"
 #include "store/command/call.h"
 #include "store/command/database_number.h"
-#include "store/command/families.h"
+#include "store/command/opcode.h"
 #include "store/command/options.h"
+#include "store/keys/key_tables.h"
 
 namespace kvorum::store {
 

@@ -11,15 +11,12 @@
 
 #include "store/command/call.h"
 #include "store/command/expiry_time.h"
-#include "store/command/families.h"
+#include "store/command/opcode.h"
 #include "store/command/options.h"
-#include "store/hashes/hash_value.h"
+#include "store/command/type_row.h"
+#include "store/keys/key_tables.h"
 #include "store/keyspace/key_events.h"
-#include "store/lists/list_value.h"
 #include "store/rdb/rdb.h"
-#include "store/sets/set_value.h"
-#include "store/streams/stream_value.h"
-#include "store/zsets/zset_value.h"
 
 namespace kvorum::store {
 
@@ -74,15 +71,13 @@ bool CheckRestore(Argv argv, FeatureLevel /*level*/, resp::Reply& error) {
 }
 
 // A new record with the value in `in`. Null: malformed.
-template <class Value>
 Record* LoadCollection(Call& call, RdbType type, RdbReader& in, std::optional<UnixMs> deadline) {
+  const TypeRow* const row = FindType(type);
+  if (row == nullptr || row->level > call.feature_level()) return nullptr;
   Database& db = call.WritableDb();
-  Value* const value = Value::New(db.heap());
-  if (LoadRdb(type, in, *value) && in.Done() && !value->empty()) {
-    return Record::Create(db.heap(), call.Arg(1), Value::kType, value, deadline, db.epoch());
-  }
-  value->Free();
-  return nullptr;
+  OwnedCollection value(row->create(db.heap()));
+  if (!row->load_rdb(type, in, *value) || !in.Done() || value->empty()) return nullptr;
+  return Record::Create(db.heap(), call.Arg(1), row->type, value.release(), deadline, db.epoch());
 }
 
 // Whether a payload of this version means this type here.
@@ -96,44 +91,12 @@ bool IsKnown(RdbType type, uint16_t version, FeatureLevel level) {
 Record* LoadValue(Call& call, RdbReader& in, uint16_t version, std::optional<UnixMs> deadline) {
   const auto type = static_cast<RdbType>(in.raw().U8());
   if (!IsKnown(type, version, call.feature_level())) return nullptr;
-  switch (type) {
-    case RdbType::kString: {
-      std::string room;
-      const std::string_view text = in.String(room);
-      if (!in.Done() || text.size() > call.max_string_bytes()) return nullptr;
-      Database& db = call.WritableDb();
-      return Record::Create(db.heap(), call.Arg(1), Record::Encode(text), deadline, db.epoch());
-    }
-    case RdbType::kList:
-    case RdbType::kListZiplist:
-    case RdbType::kListQuicklist:
-    case RdbType::kListQuicklist2:
-      return LoadCollection<ListValue>(call, type, in, deadline);
-    case RdbType::kSet:
-    case RdbType::kSetIntset:
-    case RdbType::kSetListpack:
-      return LoadCollection<SetValue>(call, type, in, deadline);
-    case RdbType::kHash:
-    case RdbType::kHashZipmap:
-    case RdbType::kHashZiplist:
-    case RdbType::kHashListpack:
-    case RdbType::kHashWithDeadlines:
-    case RdbType::kHashWithDeadlinesOfRedis:
-    case RdbType::kHashListpackWithDeadlines:
-      return LoadCollection<HashValue>(call, type, in, deadline);
-    case RdbType::kZset:
-    case RdbType::kZset2:
-    case RdbType::kZsetZiplist:
-    case RdbType::kZsetListpack:
-      return LoadCollection<ZsetValue>(call, type, in, deadline);
-    case RdbType::kStreamListpacks:
-    case RdbType::kStreamListpacks2:
-    case RdbType::kStreamListpacks3:
-    case RdbType::kStreamWithProducers:
-    case RdbType::kStreamWithReleased:
-      return LoadCollection<StreamValue>(call, type, in, deadline);
-  }
-  return nullptr;
+  if (type != RdbType::kString) return LoadCollection(call, type, in, deadline);
+  std::string room;
+  const std::string_view text = in.String(room);
+  if (!in.Done() || text.size() > call.max_string_bytes()) return nullptr;
+  Database& db = call.WritableDb();
+  return Record::Create(db.heap(), call.Arg(1), Record::Encode(text), deadline, db.epoch());
 }
 
 // Redis checks in this order: first whether the key exists, then the payload.
@@ -230,24 +193,14 @@ static_assert(ValidRows(kRows));
 }  // namespace
 
 void SaveRdb(const Record& record, UnixMs now, std::string& out) {
-  const Collection* const content = record.collection();
-  switch (record.type()) {
-    case Type::kString: {
-      Digits digits;
-      PutU8(out, static_cast<uint8_t>(RdbType::kString));
-      return PutRdbString(out, record.Text(digits));
-    }
-    case Type::kList:
-      return SaveRdb(*static_cast<const ListValue*>(content), out);
-    case Type::kSet:
-      return SaveRdb(*static_cast<const SetValue*>(content), out);
-    case Type::kHash:
-      return SaveRdb(*static_cast<const HashValue*>(content), now, out);
-    case Type::kStream:
-      return SaveRdb(*static_cast<const StreamValue*>(content), out);
-    case Type::kZset:
-      return SaveRdb(*static_cast<const ZsetValue*>(content), out);
+  if (record.is_string()) {
+    Digits digits;
+    PutU8(out, static_cast<uint8_t>(RdbType::kString));
+    return PutRdbString(out, record.Text(digits));
   }
+  const auto writer = FindType(record.type())->write_rdb(*record.collection(), {.now = now});
+  PutU8(out, static_cast<uint8_t>(writer->type()));
+  writer->Next(SIZE_MAX, out);
 }
 
 std::span<const CommandRow> DumpCommands() { return kRows; }

@@ -6,9 +6,10 @@
 
 #include "store/command/call.h"
 #include "store/command/expiry_time.h"
-#include "store/command/families.h"
 #include "store/command/key_effects.h"
+#include "store/command/opcode.h"
 #include "store/command/options.h"
+#include "store/keys/key_tables.h"
 #include "store/keyspace/key_events.h"
 
 namespace kvorum::store {

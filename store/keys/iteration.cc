@@ -22,8 +22,8 @@
 #include <utility>
 #include "store/command/call.h"
 #include "store/command/cursor.h"
-#include "store/command/families.h"
 #include "store/command/options.h"
+#include "store/keys/key_tables.h"
 #include "store/keyspace/glob.h"
 #include "store/keyspace/slot.h"
 

@@ -3,9 +3,10 @@
 // Commands on keys of any type: DEL, EXISTS, TYPE, RENAME, COPY, MOVE, TOUCH.
 #include "store/command/call.h"
 #include "store/command/database_number.h"
-#include "store/command/families.h"
 #include "store/command/key_effects.h"
+#include "store/command/opcode.h"
 #include "store/command/options.h"
+#include "store/keys/key_tables.h"
 #include "store/keyspace/key_events.h"
 
 namespace kvorum::store {

@@ -4,8 +4,8 @@
 #include <array>
 
 #include "store/command/call.h"
-#include "store/command/families.h"
 #include "store/command/help.h"
+#include "store/keys/key_tables.h"
 #include "store/keyspace/eviction_policy.h"
 
 namespace kvorum::store {

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/crc64.h"
+#include "store/command/type_row.h"
 #include "store/rdb/rdb.h"
 
 namespace kvorum::store {
@@ -30,18 +31,18 @@ void RdbWriter::Write(uint8_t database, const Record& record) {
     PutRdbLength(bytes_ += kRdbDatabase, database);
   if (record.has_deadline()) PutFixed(bytes_ += kRdbDeadline, *record.deadline());
   // The key stands between the type and the value.
-  if (RdbSlices::CanWrite(record) &&
-      (newer || record.collection()->MemoryBytes() > kLargeCollectionBytes)) {
-    RdbSlices value(record, form_);
-    PutRdbString(bytes_ += static_cast<char>(value.type()), record.key());
-    if (value.Next(kRdbSliceBytes, bytes_))
-      held_.push_back({std::exchange(bytes_, {}), std::move(value)});
-    return;
+  if (record.is_string()) {
+    Digits digits;
+    PutRdbString(bytes_ += static_cast<char>(RdbType::kString), record.key());
+    return PutRdbString(bytes_, record.Text(digits));
   }
-  value_.clear();
-  SaveRdb(record, 0, value_);
-  PutRdbString(bytes_ += value_[0], record.key());
-  bytes_.append(value_, 1);
+  const bool is_large = record.collection()->MemoryBytes() > kLargeCollectionBytes;
+  OwnedCollection share(is_large ? record.collection()->Share() : nullptr);
+  auto value =
+      FindType(record.type())->write_rdb(is_large ? *share : *record.collection(), {form_});
+  PutRdbString(bytes_ += static_cast<char>(value->type()), record.key());
+  if (value->Next(is_large ? kRdbSliceBytes : SIZE_MAX, bytes_))
+    held_.push_back({std::exchange(bytes_, {}), std::move(share), std::move(value)});
 }
 
 void RdbWriter::Finish(const FunctionLibraries& functions) {
@@ -58,7 +59,7 @@ bool RdbWriter::HasMore() const { return !held_.empty() || bytes_.size() >= kRdb
 
 std::string RdbWriter::Take() {
   std::string bytes = std::exchange(held_.empty() ? bytes_ : held_.front().before, {});
-  if (!held_.empty() && !held_.front().value.Next(kRdbSliceBytes, bytes)) held_.pop_front();
+  if (!held_.empty() && !held_.front().value->Next(kRdbSliceBytes, bytes)) held_.pop_front();
   checksum_ = Crc64Jones(bytes, checksum_);
   return bytes;
 }

@@ -5,14 +5,15 @@
 #pragma once
 
 #include <deque>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 
-#include "store/keys/rdb_slices.h"
 #include "store/keyspace/function_libraries.h"
 #include "store/keyspace/limits.h"
-#include "store/rdb/rdb_form.h"
+#include "store/keyspace/record.h"
+#include "store/rdb/rdb_value_writer.h"
 
 namespace kvorum::store {
 
@@ -36,13 +37,13 @@ class RdbWriter {
  private:
   struct Held {
     std::string before;
-    RdbSlices value;
+    OwnedCollection content;
+    std::unique_ptr<RdbValueWriter> value;  // refers to `content`
   };
 
   RdbForm form_;
   std::deque<Held> held_;
-  std::string bytes_;  // behind held_
-  std::string value_;
+  std::string bytes_;      // behind held_
   uint64_t checksum_ = 0;  // of the bytes that were taken
   uint8_t database_ = kDatabases;
   size_t keys_ = 0;

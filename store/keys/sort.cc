@@ -12,9 +12,10 @@
 #include <vector>
 
 #include "store/command/call.h"
-#include "store/command/families.h"
+#include "store/command/opcode.h"
 #include "store/command/options.h"
 #include "store/hashes/hash_value.h"
+#include "store/keys/key_tables.h"
 #include "store/keyspace/key_events.h"
 #include "store/keyspace/slot.h"
 #include "store/lists/list_value.h"

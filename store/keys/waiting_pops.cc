@@ -9,6 +9,7 @@
 #include "store/command/call.h"
 #include "store/command/families.h"
 #include "store/command/timeout.h"
+#include "store/keys/key_tables.h"
 #include "store/lists/list_options.h"
 #include "store/zsets/scored_reply.h"
 

@@ -66,22 +66,16 @@ void Database::MoveRecord(Record*& record, CompactionBudget& budget) {
   deadlines_.Replace(record);
 }
 
-// The trees lie in the collection's own blocks, so their addresses tell whether those must move.
 bool Database::CompactContent(Record& record, Collection::Progress& progress,
                               CompactionBudget& budget) {
-  Collection::TreeList trees = record.collection()->trees();
-  if (std::ranges::any_of(trees, [this](const auto* tree) { return heap().IsDraining(tree); })) {
+  if (record.collection()->IsDraining()) {
     Uncount(record);
     record.MoveCollection();
     Count(record);
-    budget.Moved(trees.size() * sizeof(PackedTree));
-    trees = record.collection()->trees();
+    budget.Moved(record.collection()->trees().size() * sizeof(PackedTree));
   }
   budget.Visited();
-  for (; progress.tree < trees.size(); progress = {.tree = progress.tree + 1}) {
-    if (!trees[progress.tree]->CompactSome(heap(), progress.rank, budget)) return false;
-  }
-  return true;
+  return record.collection()->CompactSome(progress, budget);
 }
 
 }  // namespace kvorum::store

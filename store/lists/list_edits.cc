@@ -2,10 +2,11 @@
 //
 // Changes within a list: LSET, LINSERT, LREM, LTRIM.
 #include "store/command/call.h"
-#include "store/command/families.h"
 #include "store/command/key_effects.h"
+#include "store/command/opcode.h"
 #include "store/keyspace/key_events.h"
 #include "store/lists/list_options.h"
+#include "store/lists/list_type.h"
 
 namespace kvorum::store {
 

@@ -6,10 +6,11 @@
 #include <optional>
 
 #include "store/command/call.h"
-#include "store/command/families.h"
+#include "store/command/opcode.h"
 #include "store/command/timeout.h"
 #include "store/keyspace/key_events.h"
 #include "store/lists/list_options.h"
+#include "store/lists/list_type.h"
 
 namespace kvorum::store {
 

@@ -6,9 +6,10 @@
 #include <vector>
 
 #include "store/command/call.h"
-#include "store/command/families.h"
 #include "store/command/key_effects.h"
+#include "store/command/opcode.h"
 #include "store/lists/list_options.h"
+#include "store/lists/list_type.h"
 
 namespace kvorum::store {
 

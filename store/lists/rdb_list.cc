@@ -2,6 +2,7 @@
 //
 // Lists in RDB: the elements as strings, or in blocks of packed elements. Large elements stand
 // alone.
+#include "store/lists/list_type.h"
 #include "store/lists/list_value.h"
 #include "store/rdb/packed_entries.h"
 #include "store/rdb/rdb.h"
@@ -36,10 +37,10 @@ bool AddNode(RdbType type, RdbReader& in, ListValue& list) {
 
 }  // namespace
 
-void SaveRdb(const ListValue& list, std::string& out) {
-  PutU8(out, static_cast<uint8_t>(RdbType::kList));
-  PutRdbLength(out, list.size());
-  for (auto at = list.Begin(); !at.AtEnd(); at.Next()) PutRdbString(out, *at);
+std::unique_ptr<RdbValueWriter> WriteListRdb(const Collection& list,
+                                             const RdbPurpose& /*purpose*/) {
+  return std::make_unique<RdbStringsWriter<ListValue, RdbType::kList>>(
+      static_cast<const ListValue&>(list));
 }
 
 bool LoadRdb(RdbType type, RdbReader& in, ListValue& list) {

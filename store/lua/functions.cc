@@ -18,6 +18,7 @@
 #include "store/lua/lua_interpreter.h"
 #include "store/lua/lua_libraries.h"
 #include "store/lua/lua_meter.h"
+#include "store/lua/lua_tables.h"
 #include "store/lua/script.h"
 #include "store/lua/shebang.h"
 #include "store/lua/stamped_functions.h"

@@ -11,10 +11,11 @@
 
 #include "resp/format.h"
 #include "store/command/call.h"
-#include "store/command/families.h"
 #include "store/command/help.h"
+#include "store/command/opcode.h"
 #include "store/command/options.h"
 #include "store/keyspace/script_cache.h"
+#include "store/lua/lua_tables.h"
 #include "store/lua/script.h"
 #include "store/lua/shebang.h"
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "store/command/keys.h"
+#include "store/command/type_row.h"
 
 namespace kvorum::store {
 namespace {
@@ -73,6 +74,8 @@ uint64_t SlotExport::AppendPart(uint8_t database, std::string_view key, const Co
 }
 
 void SlotExport::QueueRecord(uint8_t database, const Record& record) {
+  // A target that lacks the type refuses this shard's level.
+  if (FindType(record.type())->level > kMigrationLevel) QueueSettings();
   const bool is_large = record.DataBytes() > slice_bytes_;
   if (is_large && record.encoding() == Encoding::kRaw) return QueueLargeString(database, record);
   // A stale value is a change, and must not take the pace of the walk.

@@ -22,13 +22,6 @@
 
 namespace kvorum::store {
 
-class HashValue;
-class ListValue;
-class Record;
-class SetValue;
-class StreamValue;
-class ZsetValue;
-
 // A value begins with its type. From 22 on a number means something else in Valkey than in Redis.
 enum class RdbType : uint8_t {
   kString = 0,
@@ -126,20 +119,5 @@ class RdbReader {
 
 // Decompresses LZF (Marc Lehmann's liblzf). False: malformed, or not exactly `size` bytes.
 bool DecompressLzf(std::string_view in, size_t size, std::string& out);
-
-// One file for each type, rdb_<type>.cc. Save appends the type and the value. Load fills an empty
-// value from the bytes behind the type. False: malformed, or not a type of this value.
-void SaveRdb(const ListValue& list, std::string& out);
-bool LoadRdb(RdbType type, RdbReader& in, ListValue& list);
-void SaveRdb(const SetValue& set, std::string& out);
-bool LoadRdb(RdbType type, RdbReader& in, SetValue& set);
-void SaveRdb(const HashValue& hash, UnixMs now, std::string& out);
-bool LoadRdb(RdbType type, RdbReader& in, HashValue& hash);
-void SaveRdb(const StreamValue& stream, std::string& out);
-bool LoadRdb(RdbType type, RdbReader& in, StreamValue& stream);
-void SaveRdb(const ZsetValue& zset, std::string& out);
-bool LoadRdb(RdbType type, RdbReader& in, ZsetValue& zset);
-// The value of any record (store/keys/dump.cc).
-void SaveRdb(const Record& record, UnixMs now, std::string& out);
 
 }  // namespace kvorum::store

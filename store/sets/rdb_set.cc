@@ -3,6 +3,7 @@
 // Sets in RDB: the members as strings, packed, or as sorted integers of equal width.
 #include "store/rdb/packed_entries.h"
 #include "store/rdb/rdb.h"
+#include "store/sets/set_type.h"
 #include "store/sets/set_value.h"
 
 namespace kvorum::store {
@@ -46,10 +47,9 @@ bool AddListpack(std::string_view bytes, SetValue& set) {
 
 }  // namespace
 
-void SaveRdb(const SetValue& set, std::string& out) {
-  PutU8(out, static_cast<uint8_t>(RdbType::kSet));
-  PutRdbLength(out, set.size());
-  for (auto at = set.Begin(); !at.AtEnd(); at.Next()) PutRdbString(out, *at);
+std::unique_ptr<RdbValueWriter> WriteSetRdb(const Collection& set, const RdbPurpose& /*purpose*/) {
+  return std::make_unique<RdbStringsWriter<SetValue, RdbType::kSet>>(
+      static_cast<const SetValue&>(set));
 }
 
 bool LoadRdb(RdbType type, RdbReader& in, SetValue& set) {

@@ -13,12 +13,13 @@
 
 #include "absl/container/inlined_vector.h"
 #include "store/command/call.h"
-#include "store/command/families.h"
 #include "store/command/new_value.h"
+#include "store/command/opcode.h"
 #include "store/command/options.h"
 #include "store/keyspace/key_events.h"
 #include "store/sets/set_builder.h"
 #include "store/sets/set_merge.h"
+#include "store/sets/set_type.h"
 #include "store/sets/set_value.h"
 
 namespace kvorum::store {

@@ -4,11 +4,12 @@
 #include <algorithm>
 
 #include "store/command/call.h"
-#include "store/command/families.h"
+#include "store/command/opcode.h"
 #include "store/command/options.h"
 #include "store/command/picks.h"
 #include "store/command/pop_count.h"
 #include "store/keyspace/key_events.h"
+#include "store/sets/set_type.h"
 #include "store/sets/set_value.h"
 
 namespace kvorum::store {

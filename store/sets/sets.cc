@@ -2,9 +2,10 @@
 //
 // Commands on single members of a set, and on all members of one.
 #include "store/command/call.h"
-#include "store/command/families.h"
 #include "store/command/member_scan.h"
+#include "store/command/opcode.h"
 #include "store/keyspace/key_events.h"
+#include "store/sets/set_type.h"
 #include "store/sets/set_value.h"
 
 namespace kvorum::store {

@@ -5,12 +5,13 @@
 #include <string>
 
 #include "store/command/call.h"
-#include "store/command/families.h"
 #include "store/command/help.h"
 #include "store/command/key_effects.h"
+#include "store/command/opcode.h"
 #include "store/command/options.h"
 #include "store/keyspace/key_events.h"
 #include "store/streams/stream_replies.h"
+#include "store/streams/stream_type.h"
 #include "store/streams/stream_value.h"
 
 namespace kvorum::store {

@@ -18,6 +18,7 @@
 #include "store/rdb/listpack.h"
 #include "store/rdb/packed_entries.h"
 #include "store/rdb/rdb.h"
+#include "store/streams/stream_type.h"
 #include "store/streams/stream_value.h"
 #include "store/tree/shapes.h"
 
@@ -397,9 +398,9 @@ void RdbStreamSlices::AppendOwned(std::string& out) {
   if (owners_.empty()) stage_ = Stage::kConsumer;
 }
 
-void SaveRdb(const StreamValue& stream, std::string& out) {
-  PutU8(out, static_cast<uint8_t>(RdbStreamSlices::kType));
-  RdbStreamSlices(stream).Next(SIZE_MAX, out);
+std::unique_ptr<RdbValueWriter> WriteStreamRdb(const Collection& stream,
+                                               const RdbPurpose& /*purpose*/) {
+  return std::make_unique<RdbStreamSlices>(static_cast<const StreamValue&>(stream));
 }
 
 bool LoadRdb(RdbType type, RdbReader& in, StreamValue& stream) {

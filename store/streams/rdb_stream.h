@@ -7,20 +7,18 @@
 #include <string>
 #include <vector>
 
-#include "store/rdb/rdb.h"
+#include "store/rdb/rdb_value_writer.h"
 #include "store/streams/stream_value.h"
 
 namespace kvorum::store {
 
-class RdbStreamSlices {
+class RdbStreamSlices final : public RdbValueWriter {
  public:
-  static constexpr RdbType kType = RdbType::kStreamListpacks2;
-
   // The stream must outlive this object, and must not change.
   explicit RdbStreamSlices(const StreamValue& stream) : stream_(stream), groups_(stream.Groups()) {}
 
-  // Appends about `budget` bytes of the value, without its type. False: they are the last ones.
-  bool Next(size_t budget, std::string& out);
+  [[nodiscard]] RdbType type() const override { return RdbType::kStreamListpacks2; }
+  bool Next(size_t budget, std::string& out) override;
 
  private:
   enum class Stage : uint8_t { kBegin, kBlocks, kGroup, kPending, kConsumer, kOwned, kEnd };

@@ -5,8 +5,9 @@
 
 #include <xxhash.h>
 
-#include "store/command/families.h"
 #include "store/command/key_effects.h"
+#include "store/command/opcode.h"
+#include "store/streams/stream_type.h"
 
 namespace kvorum::store {
 namespace {

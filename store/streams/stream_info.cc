@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "store/command/call.h"
-#include "store/command/families.h"
 #include "store/command/help.h"
 #include "store/command/options.h"
 #include "store/streams/stream_replies.h"
+#include "store/streams/stream_type.h"
 #include "store/streams/stream_value.h"
 
 namespace kvorum::store {

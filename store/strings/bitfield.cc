@@ -6,11 +6,12 @@
 #include <vector>
 
 #include "store/command/call.h"
-#include "store/command/families.h"
+#include "store/command/opcode.h"
 #include "store/command/options.h"
 #include "store/keyspace/key_events.h"
 #include "store/strings/bit_offset.h"
 #include "store/strings/grow_string.h"
+#include "store/strings/string_type.h"
 
 namespace kvorum::store {
 

@@ -4,7 +4,8 @@
 #include <xxhash.h>
 
 #include "resp/format.h"
-#include "store/command/families.h"
+#include "store/command/opcode.h"
+#include "store/strings/string_type.h"
 
 namespace kvorum::store {
 

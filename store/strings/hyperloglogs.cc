@@ -10,9 +10,10 @@
 
 #include "absl/container/inlined_vector.h"
 #include "store/command/call.h"
-#include "store/command/families.h"
+#include "store/command/opcode.h"
 #include "store/keyspace/key_events.h"
 #include "store/strings/hyperloglog.h"
+#include "store/strings/string_type.h"
 
 namespace kvorum::store {
 

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "store/command/call.h"
-#include "store/command/families.h"
 #include "store/command/options.h"
+#include "store/strings/string_type.h"
 
 namespace kvorum::store {
 

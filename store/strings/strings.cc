@@ -7,10 +7,11 @@
 
 #include "store/command/call.h"
 #include "store/command/expiry_time.h"
-#include "store/command/families.h"
+#include "store/command/opcode.h"
 #include "store/command/options.h"
 #include "store/keyspace/key_events.h"
 #include "store/strings/comparison.h"
+#include "store/strings/string_type.h"
 
 namespace kvorum::store {
 

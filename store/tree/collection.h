@@ -12,8 +12,8 @@
 // the header of a leaf. Valkey has a pointer and a header only. A record that pointed at the leaf
 // itself would need a second form of each type, without a fingerprint in O(1).
 //
-// A new type is a class that derives from CollectionOf<itself>, a number in store/keyspace/record.h
-// and a line in store/types.cc.
+// A new type is a class that derives from CollectionOf<itself>, and a row
+// (store/command/type_row.h).
 #pragma once
 
 #include <absl/container/inlined_vector.h>
@@ -29,6 +29,7 @@
 
 #include "base/coding.h"
 #include "base/time.h"
+#include "store/tree/compaction_budget.h"
 #include "store/tree/record_heap.h"
 #include "store/tree/type.h"
 
@@ -82,6 +83,11 @@ class Collection {
     size_t tree = 0;
     size_t rank = 0;
   };
+  // Whether the collection's own blocks must move. Its owner does that with Share and Free.
+  [[nodiscard]] bool IsDraining();
+  // Moves some of the other blocks out of draining slabs. True: those were the last ones. A type
+  // with blocks outside of trees overrides it.
+  virtual bool CompactSome(Progress& progress, CompactionBudget& budget);
 
   // --- Snapshots. Saves the content in parts. Each call appends a part of about `budget` bytes,
   // and returns the `from` of the next call. The first `from` is 0; kSaved means that this was the

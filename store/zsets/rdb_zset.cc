@@ -11,6 +11,7 @@
 #include "resp/format.h"
 #include "store/rdb/packed_entries.h"
 #include "store/rdb/rdb.h"
+#include "store/zsets/zset_type.h"
 #include "store/zsets/zset_value.h"
 
 namespace kvorum::store {
@@ -45,17 +46,35 @@ std::optional<double> TextScore(Reader& in) {
   }
 }
 
+// Begins with the highest score, as Redis does: a reader then puts each member before the others.
+class ZsetRdbWriter final : public RdbValueWriter {
+ public:
+  explicit ZsetRdbWriter(const ZsetValue& zset) : zset_(zset), left_(zset.size()) {}
+
+  [[nodiscard]] RdbType type() const override { return RdbType::kZset2; }
+  bool Next(size_t budget, std::string& out) override {
+    const size_t begin = out.size();
+    if (left_ == zset_.size()) PutRdbLength(out, left_);
+    for (auto at = zset_.At(left_); left_ > 0;) {
+      at.Previous();
+      --left_;
+      PutRdbString(out, ZsetValue::NameOf(*at));
+      PutFixed(out, ScoreOf(*at));
+      if (out.size() - begin >= budget) break;
+    }
+    return left_ > 0;
+  }
+
+ private:
+  const ZsetValue& zset_;
+  size_t left_;
+};
+
 }  // namespace
 
-void SaveRdb(const ZsetValue& zset, std::string& out) {
-  PutU8(out, static_cast<uint8_t>(RdbType::kZset2));
-  PutRdbLength(out, zset.size());
-  // Begins with the highest score, as Redis does: a reader then puts each member before the others.
-  for (auto at = zset.At(zset.size()); zset.RankOf(at) > 0;) {
-    at.Previous();
-    PutRdbString(out, ZsetValue::NameOf(*at));
-    PutFixed(out, ScoreOf(*at));
-  }
+std::unique_ptr<RdbValueWriter> WriteZsetRdb(const Collection& zset,
+                                             const RdbPurpose& /*purpose*/) {
+  return std::make_unique<ZsetRdbWriter>(static_cast<const ZsetValue&>(zset));
 }
 
 bool LoadRdb(RdbType type, RdbReader& in, ZsetValue& zset) {

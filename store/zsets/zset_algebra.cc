@@ -6,13 +6,14 @@
 
 #include "absl/container/inlined_vector.h"
 #include "store/command/call.h"
-#include "store/command/families.h"
+#include "store/command/opcode.h"
 #include "store/command/options.h"
 #include "store/keyspace/key_events.h"
 #include "store/sets/set_value.h"
 #include "store/zsets/scored_reply.h"
 #include "store/zsets/store_members.h"
 #include "store/zsets/zset_join.h"
+#include "store/zsets/zset_type.h"
 #include "store/zsets/zset_value.h"
 
 namespace kvorum::store {

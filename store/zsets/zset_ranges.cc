@@ -5,12 +5,13 @@
 
 #include <vector>
 #include "store/command/call.h"
-#include "store/command/families.h"
+#include "store/command/opcode.h"
 #include "store/command/options.h"
 #include "store/keyspace/key_events.h"
 #include "store/zsets/scored_reply.h"
 #include "store/zsets/store_members.h"
 #include "store/zsets/zset_range.h"
+#include "store/zsets/zset_type.h"
 
 namespace kvorum::store {
 

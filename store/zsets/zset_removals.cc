@@ -6,8 +6,8 @@
 #include <limits>
 
 #include "store/command/call.h"
-#include "store/command/families.h"
 #include "store/command/key_effects.h"
+#include "store/command/opcode.h"
 #include "store/command/options.h"
 #include "store/command/picks.h"
 #include "store/command/pop_count.h"
@@ -15,6 +15,7 @@
 #include "store/keyspace/key_events.h"
 #include "store/zsets/scored_reply.h"
 #include "store/zsets/zset_range.h"
+#include "store/zsets/zset_type.h"
 
 namespace kvorum::store {
 

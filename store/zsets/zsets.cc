@@ -7,12 +7,14 @@
 
 #include "absl/container/inlined_vector.h"
 #include "store/command/call.h"
-#include "store/command/families.h"
+#include "store/command/index.h"
 #include "store/command/key_effects.h"
 #include "store/command/member_scan.h"
+#include "store/command/opcode.h"
 #include "store/command/options.h"
 #include "store/keyspace/key_events.h"
 #include "store/zsets/zadd.h"
+#include "store/zsets/zset_type.h"
 #include "store/zsets/zset_value.h"
 
 namespace kvorum::store {

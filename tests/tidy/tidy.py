@@ -35,6 +35,7 @@ def of_node(*layers: str) -> tuple[tuple[str, ...], tuple[str, ...]]:
     return below + tuple(f"server/node/{name}" for name in layers), ()
 
 
+TYPE_FOLDERS = ("strings", "lists", "hashes", "sets", "zsets", "streams")
 NODE_LAYERS = ("dispatch", "edits", "cross_shard", "forward", "execute", "redis_sync", "backup", "acl", "push",
                "audit", "migration", "capacity", "cluster", "session", "topology", "context")
 ARROWS = {
@@ -42,22 +43,18 @@ ARROWS = {
     "resp": (("base",), ()),
     "raft": (("base",), ()),
     "disk": (("base",), ("raft/types.h",)),
-    "store": of_store("lua", "keys", "geo", "strings", "lists", "hashes", "sets", "zsets", "streams",
-                      "migration", "entry", "users", "command", "rdb", "keyspace", "tree"),
+    "store": of_store("lua", "keys", "geo", *TYPE_FOLDERS, "migration", "entry", "users", "command", "rdb",
+                      "keyspace", "tree"),
     "store/lua": of_store("geo", "users", "command", "rdb", "keyspace", "tree"),
     "store/keys": of_store("lists", "hashes", "sets", "zsets", "streams", "command", "rdb", "keyspace",
                            "tree", "users"),
     "store/geo": of_store("zsets", "command", "keyspace", "tree"),
+    **{f"store/{name}": of_store("command", "rdb", "keyspace", "tree") for name in TYPE_FOLDERS},
     "store/zsets": of_store("sets", "command", "rdb", "keyspace", "tree"),
-    "store/strings": of_store("command", "keyspace", "tree"),
-    "store/lists": of_store("command", "rdb", "keyspace", "tree"),
-    "store/hashes": of_store("command", "rdb", "keyspace", "tree"),
-    "store/sets": of_store("command", "rdb", "keyspace", "tree"),
-    "store/streams": of_store("command", "rdb", "keyspace", "tree"),
     "store/users": of_store("command", "keyspace", "tree"),
     "store/migration": of_store("entry", "command", "keyspace", "tree"),
     "store/entry": of_store("users", "command", "keyspace", "tree"),
-    "store/command": of_store("keyspace", "tree"),
+    "store/command": of_store("rdb", "keyspace", "tree"),
     "store/rdb": of_store("keyspace", "tree"),
     "store/keyspace": of_store("tree"),
     "store/tree": of_store(),

@@ -10,23 +10,12 @@
 // consumer without a name, and idempotent ids are left out.
 #pragma once
 
-#include <functional>
-#include <string>
-#include <vector>
-
-#include "server/tool/routed_client.h"
+#include "store/command/type_row.h"
 
 namespace kvorum::store {
-class StreamValue;
-}
-
-namespace kvorum::server {
 
 // False if XSETID would refuse its counters. Only RESTORE and RDB files make such a stream.
-[[nodiscard]] bool CanRebuild(const store::StreamValue& stream);
+[[nodiscard]] bool CanRebuildStream(const Collection& content);
+Status RebuildStream(const Collection& content, const Rebuild& rebuild);
 
-// `key` must not exist. The first error of `send` ends it.
-Status RebuildStream(const store::StreamValue& stream, const std::string& key,
-                     const std::function<Status(std::vector<Command> part)>& send);
-
-}  // namespace kvorum::server
+}  // namespace kvorum::store

@@ -1,21 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/tool/large_stream.h"
+#include "store/streams/large_stream.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "store/streams/stream_value.h"
 
-namespace kvorum::server {
+namespace kvorum::store {
 namespace {
-
-using store::StreamId;
-using store::StreamValue;
 
 class StreamRebuilder {
  public:
   StreamRebuilder(const StreamValue& stream, const std::string& key,
-                  const std::function<Status(std::vector<Command>)>& send)
+                  const std::function<Status(std::vector<CommandWords>)>& send)
       : stream_(stream),
         key_(key),
         send_(send),
@@ -27,7 +24,7 @@ class StreamRebuilder {
     for (const StreamValue::Group& group : stream_.Groups()) AddGroup(group);
     RemovePlaceholders();
     stream_.ForEach({}, StreamId::Max(), false, [this](const StreamValue::Entry& entry) {
-      Command add{"XADD", key_, entry.id.Text()};
+      CommandWords add{"XADD", key_, entry.id.Text()};
       add.reserve(add.size() + entry.field_count);
       ForEachField(entry, [&add](std::string_view text) { add.emplace_back(text); });
       Add(std::move(add));
@@ -77,8 +74,8 @@ class StreamRebuilder {
     Flush();
     for (auto at = batch.begin(); at != batch.end();) {
       const StreamValue::Pending& first = *at;
-      Command claim{"XCLAIM", key_, group.name, first.released ? "" : names.at(first.consumer),
-                    "0"};
+      CommandWords claim{"XCLAIM", key_, group.name, first.released ? "" : names.at(first.consumer),
+                         "0"};
       for (; at != batch.end() && SameDelivery(*at, first); ++at) claim.push_back(at->id.Text());
       claim.insert(claim.end(), {"TIME", std::to_string(first.DeliveredAt()), "RETRYCOUNT",
                                  std::to_string(std::min<uint64_t>(first.deliveries, INT64_MAX)),
@@ -102,7 +99,7 @@ class StreamRebuilder {
     Flush();
   }
 
-  void Add(Command command) {
+  void Add(CommandWords command) {
     for (const std::string& word : command) bytes_ += sizeof(std::string) + word.size();
     part_.push_back(std::move(command));
     if (bytes_ >= part_bytes_) Flush();
@@ -116,23 +113,23 @@ class StreamRebuilder {
 
   const StreamValue& stream_;
   const std::string& key_;
-  const std::function<Status(std::vector<Command>)>& send_;
+  const std::function<Status(std::vector<CommandWords>)>& send_;
   size_t part_bytes_;
-  std::vector<Command> part_;
+  std::vector<CommandWords> part_;
   size_t bytes_ = 0;  // of part_ in memory
   Status status_;     // the first error
 };
 
 }  // namespace
 
-bool CanRebuild(const StreamValue& stream) {
+bool CanRebuildStream(const Collection& content) {
+  const auto& stream = static_cast<const StreamValue&>(content);
   return stream.max_deleted_id() <= stream.last_id() && stream.entries_added() >= stream.size() &&
          stream.entries_added() <= INT64_MAX;
 }
 
-Status RebuildStream(const StreamValue& stream, const std::string& key,
-                     const std::function<Status(std::vector<Command>)>& send) {
-  return StreamRebuilder(stream, key, send).Run();
+Status RebuildStream(const Collection& content, const Rebuild& rebuild) {
+  return StreamRebuilder(static_cast<const StreamValue&>(content), rebuild.key, rebuild.send).Run();
 }
 
-}  // namespace kvorum::server
+}  // namespace kvorum::store
