@@ -147,7 +147,8 @@ constexpr CommandRow kRows[] = {
      .keys = {},
      .docs = {"Lists the capture rules.", "7.4.0", "stream", "O(N), for N rules."},
      .handler = Xcaptures,
-     .reach = Reach::kAllKeys},
+     .reach = Reach::kAllKeys,
+     .merge = Merge::kRules},
 };
 static_assert(ValidRows(kRows));
 

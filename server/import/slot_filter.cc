@@ -14,10 +14,9 @@
 namespace kvorum::server {
 namespace {
 
-// A master sends MSETNX only if it has succeeded.
 bool TreatsKeysAlike(const store::CommandRow& row) {
-  return row.opcode == store::Opcode::kMset || row.opcode == store::Opcode::kMsetnx ||
-         row.opcode == store::Opcode::kDel || row.opcode == store::Opcode::kUnlink;
+  return row.route == store::Route::kWrite &&
+         (row.merge != store::Merge::kNone || row.Has(store::kFlagImportDivides));
 }
 
 // A master replicates the expiry and the eviction of an orphan.

@@ -168,6 +168,9 @@ enum CommandFlag : uint64_t {
   // With kFlagDenyOom: clients need the command to free memory, so maxmemory does not refuse it
   // from kDrainLevel on.
   kFlagDrains = uint64_t{1} << 43,
+  // An import may divide the command among shards, although it has no `merge`. A master sends it
+  // only if it has succeeded.
+  kFlagImportDivides = uint64_t{1} << 44,
 };
 
 // The things that a request touches beside its keys. A user needs the right for them, too.
@@ -190,6 +193,20 @@ enum class Timeout : uint8_t {
   kFirstArgument,  // seconds, perhaps with a fraction
   kLastArgument,   // the same
   kBlockOption,    // milliseconds behind BLOCK; without BLOCK the command does not wait
+};
+
+// How a node joins the replies of several shards. A command with keys is divided by their slots,
+// and one without keys goes to all shards.
+enum class Merge : uint8_t {
+  kNone,  // the command is not divided
+  kByPosition,
+  kSum,
+  kOk,
+  kAppend,
+  kRandom,
+  kCursor,
+  kAllHave,
+  kRules,
 };
 
 // What the first argument of a command that runs a script is.
@@ -272,6 +289,7 @@ struct CommandRow {
   // may take any element of its keys, and add any if it needs memory.
   void (*demand)(Argv, Demand&) = nullptr;
   void (*key_effects)(const Call&, KeyEffects&) = nullptr;
+  Merge merge = Merge::kNone;
 
   [[nodiscard]] constexpr std::span<const CommandRow> subcommands() const {
     return {subcommand_rows, subcommand_count};

@@ -33,28 +33,58 @@ enum class Topic : uint8_t {
   kTransactions,
 };
 
+struct GroupRow {
+  Topic topic;
+  std::string_view name;
+  std::string_view category = {};  // of ACL rules
+};
+
+inline constexpr GroupRow kCommandGroups[] = {
+    {Topic::kUnknown, ""},
+    {Topic::kBitmap, "bitmap", "@bitmap"},
+    {Topic::kCluster, "cluster"},
+    {Topic::kConnection, "connection", "@connection"},
+    {Topic::kGeneric, "generic", "@keyspace"},
+    {Topic::kGeo, "geo", "@geo"},
+    {Topic::kHash, "hash", "@hash"},
+    {Topic::kHyperloglog, "hyperloglog", "@hyperloglog"},
+    {Topic::kList, "list", "@list"},
+    {Topic::kPubsub, "pubsub", "@pubsub"},
+    {Topic::kRaft, "raft"},
+    {Topic::kScripting, "scripting", "@scripting"},
+    {Topic::kSentinel, "sentinel"},
+    {Topic::kServer, "server"},
+    {Topic::kSet, "set", "@set"},
+    {Topic::kSortedSet, "sorted-set", "@sortedset"},
+    {Topic::kStream, "stream", "@stream"},
+    {Topic::kString, "string", "@string"},
+    {Topic::kTransactions, "transactions", "@transaction"},
+};
+
+consteval bool GroupsAreInOrder() {
+  for (size_t i = 0; i < std::size(kCommandGroups); ++i) {
+    if (static_cast<size_t>(kCommandGroups[i].topic) != i) return false;
+  }
+  return true;
+}
+static_assert(GroupsAreInOrder());
+
 class CommandGroup {
  public:
   constexpr CommandGroup() = default;
   constexpr CommandGroup(const char* name) {  // NOLINT(google-explicit-constructor)
-    for (size_t i = 0; i < std::size(kNames); ++i) {
-      if (kNames[i] == name) topic_ = static_cast<Topic>(i);
+    for (const GroupRow& group : kCommandGroups) {
+      if (group.name == name) topic_ = group.topic;
     }
   }
 
   [[nodiscard]] constexpr Topic topic() const { return topic_; }
-  [[nodiscard]] constexpr std::string_view name() const {
-    return kNames[static_cast<size_t>(topic_)];
+  [[nodiscard]] constexpr const GroupRow& row() const {
+    return kCommandGroups[static_cast<size_t>(topic_)];
   }
+  [[nodiscard]] constexpr std::string_view name() const { return row().name; }
 
  private:
-  // In the order of Topic.
-  static constexpr std::string_view kNames[] = {
-      "",       "bitmap", "cluster",     "connection", "generic",  "geo",    "hash", "hyperloglog",
-      "list",   "pubsub", "raft",        "scripting",  "sentinel", "server", "set",  "sorted-set",
-      "stream", "string", "transactions"};
-  static_assert(std::size(kNames) == static_cast<size_t>(Topic::kTransactions) + 1);
-
   Topic topic_ = Topic::kUnknown;
 };
 

@@ -55,28 +55,6 @@ constexpr NamedKeyFlag kKeyFlagNames[] = {
     {kKeyVariableFlags, "variable_flags"},
 };
 
-struct GroupCategory {
-  Topic topic;
-  std::string_view category;
-};
-
-constexpr GroupCategory kGroupCategories[] = {
-    {Topic::kGeneric, "@keyspace"},
-    {Topic::kString, "@string"},
-    {Topic::kList, "@list"},
-    {Topic::kSet, "@set"},
-    {Topic::kSortedSet, "@sortedset"},
-    {Topic::kHash, "@hash"},
-    {Topic::kBitmap, "@bitmap"},
-    {Topic::kHyperloglog, "@hyperloglog"},
-    {Topic::kGeo, "@geo"},
-    {Topic::kStream, "@stream"},
-    {Topic::kPubsub, "@pubsub"},
-    {Topic::kTransactions, "@transaction"},
-    {Topic::kScripting, "@scripting"},
-    {Topic::kConnection, "@connection"},
-};
-
 }  // namespace
 
 void FlagNames(const CommandRow& row, NameList& out) {
@@ -92,9 +70,8 @@ void FlagNames(const CommandRow& row, NameList& out) {
 void AclCategories(const CommandRow& row, NameList& out) {
   if (row.subcommand_count != 0 && row.local == nullptr) return out.push_back("@slow");
   if (row.Has(kAclCollections)) out.insert(out.end(), {"@set", "@sortedset", "@list"});
-  for (const GroupCategory& entry : kGroupCategories) {
-    if (entry.topic == row.topic() && !row.Has(kAclCollections)) out.push_back(entry.category);
-  }
+  const std::string_view of_group = row.docs.group.row().category;
+  if (!of_group.empty() && !row.Has(kAclCollections)) out.push_back(of_group);
   const auto add = [&](bool wanted, std::string_view category) {
     if (wanted && std::find(out.begin(), out.end(), category) == out.end()) {
       out.push_back(category);

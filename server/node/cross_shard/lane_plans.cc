@@ -20,41 +20,9 @@ namespace kvorum::server {
 namespace {
 
 using resp::ReplyView;
+using store::Merge;
 using PartReplies = std::span<const std::string>;
 using PartArgv = std::vector<std::string>;
-
-enum class Merge : uint8_t {
-  kNone,
-  kByPosition,
-  kSum,
-  kOk,
-  kAppend,
-  kRandom,
-  kCursor,
-  kAllHave,
-  kRules,
-};
-
-Merge MergeOf(const store::CommandRow& row) {
-  constexpr std::pair<std::string_view, Merge> kMerges[] = {{"mget", Merge::kByPosition},
-                                                            {"mset", Merge::kOk},
-                                                            {"del", Merge::kSum},
-                                                            {"unlink", Merge::kSum},
-                                                            {"exists", Merge::kSum},
-                                                            {"touch", Merge::kSum},
-                                                            {"dbsize", Merge::kSum},
-                                                            {"flushdb", Merge::kOk},
-                                                            {"flushall", Merge::kOk},
-                                                            {"keys", Merge::kAppend},
-                                                            {"scan", Merge::kCursor},
-                                                            {"randomkey", Merge::kRandom},
-                                                            {"script|exists", Merge::kAllHave},
-                                                            {"xcaptures", Merge::kRules}};
-  for (const auto& [name, merge] : kMerges) {
-    if (name == row.name) return merge;
-  }
-  return Merge::kNone;
-}
 
 // ---- replies of parts ---------------------------------------------------------------------------
 
@@ -245,12 +213,12 @@ bool IsSplittableTransaction(store::Argv argv) {
 }
 
 bool SplitsBySlot(const store::CommandRow& row) {
-  return row.TakesKeys() && MergeOf(row) != Merge::kNone;
+  return row.TakesKeys() && row.merge != Merge::kNone;
 }
 
 bool AsksAllShards(const store::CommandRow& row) {
   if (row.route != store::Route::kRead) return false;
-  const Merge merge = MergeOf(row);
+  const Merge merge = row.merge;
   return merge == Merge::kAllHave || merge == Merge::kRules;
 }
 
@@ -276,7 +244,7 @@ LanePlan PlanBySlot(const ShardMapCache& groups, const store::CommandRow& row, s
   }
   plan.combine = [&row, part_of = std::move(part_of)](PartReplies replies, resp::Reply& reply) {
     if (ReplyFailure(replies, row.route == store::Route::kWrite, reply)) return;
-    const Merge merge = MergeOf(row);
+    const Merge merge = row.merge;
     merge == Merge::kByPosition ? ReplyByPosition(part_of, replies, reply)
                                 : ReplyMerged(merge, replies, reply);
   };
@@ -285,7 +253,7 @@ LanePlan PlanBySlot(const ShardMapCache& groups, const store::CommandRow& row, s
 
 LanePlan PlanByShard(const ShardMapCache& groups, const store::CommandRow& row, store::Argv argv,
                      uint64_t seed) {
-  const Merge merge = MergeOf(row);
+  const Merge merge = row.merge;
   if (merge == Merge::kCursor) return PlanScan(groups, argv);
   LanePlan plan{.by_shard = true};
   const auto add = [&](Branch shard) {
