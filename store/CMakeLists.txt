@@ -79,6 +79,7 @@ kvorum_library(store
     keyspace/record.cc
     keyspace/replication_stream.cc
     keyspace/script_cache.cc
+    keyspace/sections.cc
     keyspace/settings.cc
     keyspace/slot.cc
     keyspace/slot_table.cc

@@ -7,11 +7,13 @@
 #include <memory>
 #include <utility>
 
+#include "base/check.h"
 #include "server/config/first_groups.h"
 #include "store/keyspace/capture_rules.h"
 #include "store/keyspace/expiry_hold.h"
 #include "store/keyspace/function_libraries.h"
 #include "store/keyspace/limits.h"
+#include "store/keyspace/sections.h"
 #include "store/keyspace/slot.h"
 #include "store/users/user.h"
 
@@ -106,6 +108,10 @@ struct Shared {
       store::FunctionLibraries other;
       if (!other.Load(body)) return MalformedFrame();
       for (const auto& [name, library] : other.all()) Add(*library);
+    }
+    for (const store::Section& section : store::Sections()) {
+      if (section.in_restore == store::InRestore::kMerged)
+        KV_CHECK_MSG(head.Extract(section.kind).empty(), section.name);
     }
     return Status::Ok();
   }

@@ -4,7 +4,9 @@
 #include <algorithm>
 #include <memory>
 
+#include "base/check.h"
 #include "disk/snapshot_store.h"
+#include "store/keyspace/sections.h"
 
 namespace kvorum::server {
 
@@ -71,6 +73,7 @@ Result<SnapshotHead> SnapshotHead::Read(FrameReader& reader) {
     const Result<FrameReader::Frame> frame = reader.Take();
     if (!frame.ok()) return frame.status();
     const auto& [kind, body, bytes] = frame.value();
+    const store::Section* const section = store::FindSection(kind);
     bool valid = true;
     if (kind == SnapshotKind::kHeader) {
       if (Status demand = store::DemandOf(body, store::kFeatureLevel); !demand.ok()) return demand;
@@ -81,7 +84,8 @@ Result<SnapshotHead> SnapshotHead::Read(FrameReader& reader) {
       valid = head.import.Load(body);
     } else if (kind == SnapshotKind::kMigration) {
       valid = head.migration.Load(body);
-    } else if (kind != SnapshotKind::kReplication && kind != SnapshotKind::kTimeline) {
+    } else if (section == nullptr || section->in_restore != store::InRestore::kDropped) {
+      KV_CHECK(section == nullptr || section->in_restore != store::InRestore::kRewritten);
       head.frames.emplace_back(kind, body);
     }
     if (!valid) return Status(StatusCode::kCorrupt, "the snapshot is malformed");

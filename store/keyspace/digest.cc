@@ -9,6 +9,7 @@
 #include "base/coding.h"
 #include "base/out_of_memory.h"
 #include "store/keyspace/keyspace.h"
+#include "store/keyspace/sections.h"
 #include "store/keyspace/snapshot_format.h"
 
 namespace kvorum::store {
@@ -82,18 +83,11 @@ uint64_t Keyspace::DigestWithoutKeys() const {
   // compared.
   if (feature_level_ > kFirstFeatureLevel) PutFixed(bytes, feature_level_);
   AppendSnapshotSettings(bytes, settings_);
-  if (users_.exists()) users_.Save(bytes);
-  if (group_.InUse()) group_.Save(bytes);
-  if (import_.run != 0) import_.Save(bytes);
-  if (replication_.on()) replication_.Save(bytes);
-  if (hold_.active()) hold_.Save(bytes);
-  if (shared_changes_.exists()) {
-    for (const uint64_t hash : shared_changes_.Hashes()) PutFixed(bytes, hash);
+  // These two only read. They share their accessors with the load.
+  auto& self = const_cast<Keyspace&>(*this);
+  for (const Section& section : Sections()) {
+    if (section.exists(self)) section.hash(self, bytes);
   }
-  if (edit_history_.exists()) edit_history_.Save(bytes);
-  if (subscribers_.exists()) PutFixed(bytes, subscribers_.Fingerprint());
-  if (migration_.exists()) migration_.Save(bytes);
-  if (captures_.exists()) captures_.Save(bytes);
   if (feature_level_ >= kBoundsLevel) PutFixed(bytes, data_bytes_);
   return XXH3_64bits(bytes.data(), bytes.size());
 }

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "store/keyspace/sections.h"
 #include "store/tree/packed_tree.h"
 
 namespace kvorum::store {
@@ -188,6 +189,18 @@ bool Keyspace::MergeDeadlines(size_t budget) {
         return database != nullptr && database->MergeDeadlines(budget);
       });
   return merges_deadlines_;
+}
+
+void Keyspace::BeginSnapshot() {
+  heap_bytes_at_snapshot_ = shared_.heap->bytes();
+  snapshot_.Begin(migration_.arrival ? Databases(databases_) : visible(), log_time_, feature_level_,
+                  settings_, recent_, scripts_, functions_);
+  for (const Section& section : Sections()) {
+    if (!section.exists(*this)) continue;
+    std::string body;
+    section.save(*this, body);
+    snapshot_.Add(section.kind, body);
+  }
 }
 
 void Keyspace::Inherit(Keyspace& old) {

@@ -158,25 +158,7 @@ class Keyspace {
 
   SnapshotWriter& snapshot() { return snapshot_; }
   [[nodiscard]] const SnapshotWriter& snapshot() const { return snapshot_; }
-  void BeginSnapshot() {
-    heap_bytes_at_snapshot_ = shared_.heap->bytes();
-    snapshot_.Begin(migration_.arrival ? Databases(databases_) : visible(), log_time_,
-                    feature_level_, settings_, recent_, scripts_, functions_);
-    if (scripts_.loaded().size() > 0)
-      snapshot_.Add(SnapshotKind::kLoadedScripts, scripts_.loaded());
-    if (short_of_memory_) snapshot_.Mark(SnapshotKind::kShortOfMemory);
-    if (users_.exists()) snapshot_.Add(SnapshotKind::kUsers, users_);
-    if (group_.InUse()) snapshot_.Add(SnapshotKind::kGroup, group_);
-    if (import_.run != 0) snapshot_.Add(SnapshotKind::kImport, import_);
-    if (replication_.on()) snapshot_.Add(SnapshotKind::kReplication, replication_);
-    if (hold_.active()) snapshot_.Add(SnapshotKind::kExpiryHold, hold_);
-    if (timeline_.exists()) snapshot_.Add(SnapshotKind::kTimeline, timeline_);
-    if (shared_changes_.exists()) snapshot_.Add(SnapshotKind::kSharedChanges, shared_changes_);
-    if (edit_history_.exists()) snapshot_.Add(SnapshotKind::kEditHistory, edit_history_);
-    if (subscribers_.exists()) snapshot_.Add(SnapshotKind::kSubscribers, subscribers_);
-    if (migration_.exists()) snapshot_.Add(SnapshotKind::kMigration, migration_);
-    if (captures_.exists()) snapshot_.Add(SnapshotKind::kCaptures, captures_);
-  }
+  void BeginSnapshot();
 
   // Takes over all databases of `old`, to free them in slices.
   void Inherit(Keyspace& old);

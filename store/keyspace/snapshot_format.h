@@ -82,12 +82,6 @@ void AppendSnapshotState(std::string& out, SnapshotKind kind, const State& state
   PutString(out, body);
 }
 
-// Appends a frame without a body: its presence is the information.
-inline void AppendSnapshotMark(std::string& out, SnapshotKind kind) {
-  PutU8(out, static_cast<uint8_t>(kind));
-  PutVarint(out, 0);
-}
-
 // Whether the header, of whatever version, needs a higher level than `known`. Ok: it does not, or
 // it is malformed.
 Status DemandOf(std::string_view header, FeatureLevel known);

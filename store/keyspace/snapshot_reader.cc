@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
+#include "store/keyspace/sections.h"
 
 namespace kvorum::store {
 
@@ -94,37 +95,8 @@ Status SnapshotReader::TakeFrame(uint8_t kind, std::string_view body) {
       return TakeState(keyspace_->recent(), body, "bad recent changes");
     case SnapshotKind::kScripts:
       return TakeState(keyspace_->scripts(), body, "bad scripts");
-    case SnapshotKind::kLoadedScripts:
-      return TakeState(keyspace_->scripts().loaded(), body, "bad loaded scripts");
     case SnapshotKind::kFunctions:
       return TakeState(keyspace_->functions(), body, "bad functions");
-    case SnapshotKind::kShortOfMemory:
-      if (state_ != State::kRecords || !body.empty()) return Corrupt("bad mark");
-      keyspace_->SetShortOfMemory(true);
-      return Status::Ok();
-    case SnapshotKind::kUsers:
-      return TakeState(keyspace_->users(), body, "bad users");
-    case SnapshotKind::kImport:
-      return TakeState(keyspace_->import(), body, "bad import");
-    case SnapshotKind::kReplication:
-      return TakeState(keyspace_->replication(), body, "bad stream for replicas");
-    case SnapshotKind::kExpiryHold:
-      return TakeState(keyspace_->hold(), body, "bad hold of expiry");
-    case SnapshotKind::kTimeline:
-      return TakeState(keyspace_->timeline(), body, "bad timeline");
-    case SnapshotKind::kSharedChanges:
-      return TakeState(keyspace_->shared_changes(), body, "bad stamped changes");
-    case SnapshotKind::kEditHistory:
-      return TakeState(keyspace_->edit_history(), body, "bad history of file edits");
-    case SnapshotKind::kSubscribers:
-      return TakeState(keyspace_->subscribers(), body, "bad subscriber counts");
-    case SnapshotKind::kMigration:
-      return TakeState(keyspace_->migration(), body, "bad slot migration");
-    case SnapshotKind::kCaptures:
-      return TakeState(keyspace_->captures(), body, "bad capture rules");
-    case SnapshotKind::kGroup:
-      if (state_ != State::kRecords || !keyspace_->group().Load(body)) return Corrupt("bad group");
-      return Status::Ok();
     case SnapshotKind::kPart:
     case SnapshotKind::kLastPart:
       return TakePart(body, static_cast<SnapshotKind>(kind) == SnapshotKind::kLastPart);
@@ -137,8 +109,13 @@ Status SnapshotReader::TakeFrame(uint8_t kind, std::string_view body) {
       state_ = State::kEnded;
       return Status::Ok();
     }
+    default:
+      break;
   }
-  return Corrupt("unknown kind");
+  const Section* const section = FindSection(static_cast<SnapshotKind>(kind));
+  if (section == nullptr) return Corrupt("unknown kind");
+  if (state_ == State::kRecords && section->load(*keyspace_, body)) return Status::Ok();
+  return Corrupt("bad " + std::string(section->name));
 }
 
 Status SnapshotReader::TakeRecord(std::string_view body) {

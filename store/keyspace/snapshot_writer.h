@@ -81,11 +81,10 @@ class SnapshotWriter {
   // Whether the next steps will free records or old content of collections.
   [[nodiscard]] bool holds_removed_data() const { return !removed_.empty() || !held_.empty(); }
 
-  // Call it right after Begin. Adds a frame without a body.
-  void Mark(SnapshotKind kind) { AppendSnapshotMark(side_, kind); }
-  template <class State>
-  void Add(SnapshotKind kind, const State& state) {
-    AppendSnapshotState(side_, kind, state);
+  // Call it right after Begin.
+  void Add(SnapshotKind kind, std::string_view body) {
+    PutU8(side_, static_cast<uint8_t>(kind));
+    PutString(side_, body);
   }
 
   // Counted over all snapshots.
