@@ -17,6 +17,7 @@ kvorum_library(store
     command/memory_usage.cc
     command/picks.cc
     command/pubsub_replies.cc
+    command/same_math.cc
     command/syntax.cc
     command/shard_scope.cc
     command/timeout.cc

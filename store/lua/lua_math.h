@@ -1,15 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Functions whose last bits differ between C libraries and processors. In a script they must not.
-// So these use only additions, multiplications and divisions, which IEEE 754 defines to the last
-// bit. They are right to about 15 digits.
+// The trigonometric functions of scripts, with the same bits on every processor.
 #pragma once
+
+#include "store/command/same_math.h"
 
 namespace kvorum::store {
 
-double SameExp(double x);
-double SameLog(double x);
-double SamePow(double x, double y);
 double SameSin(double x);
 double SameCos(double x);
 double SameAsin(double x);

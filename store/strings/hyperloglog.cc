@@ -9,6 +9,7 @@
 
 #include <utility>
 #include "base/truncate.h"
+#include "store/command/murmur.h"
 #include "store/strings/vectors.h"
 #include "store/tree/shapes.h"
 
@@ -35,26 +36,8 @@ constexpr size_t kMostShortZeroRun = 64;
 
 uint8_t ByteAt(std::string_view bytes, size_t at) { return static_cast<uint8_t>(bytes[at]); }
 
-// MurmurHash64A (Austin Appleby, public domain), with the seed of Redis.
-uint64_t HashOf(std::string_view element) {
-  constexpr uint64_t kFactor = 0xc6a4a7935bd1e995ULL;
-  constexpr unsigned kShift = 47;
-  uint64_t hash = 0xadc83b19ULL ^ (element.size() * kFactor);
-  for (; element.size() >= 8; element.remove_prefix(8)) {
-    uint64_t word = 0;
-    std::memcpy(&word, element.data(), sizeof(word));
-    word *= kFactor;
-    word ^= word >> kShift;
-    hash = (hash ^ (word * kFactor)) * kFactor;
-  }
-  if (!element.empty()) {
-    uint64_t rest = 0;
-    std::memcpy(&rest, element.data(), element.size());
-    hash = (hash ^ rest) * kFactor;
-  }
-  hash = (hash ^ (hash >> kShift)) * kFactor;
-  return hash ^ (hash >> kShift);
-}
+// With the seed of Redis.
+uint64_t HashOf(std::string_view element) { return Murmur64(element, 0xadc83b19ULL); }
 
 uint8_t DenseAt(std::string_view registers, size_t index) {
   const size_t byte = index * kRegisterBits / 8;
