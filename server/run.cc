@@ -239,12 +239,6 @@ void StopWhileStarting(int /*signal*/) {
   std::_Exit(0);
 }
 
-Status LoadUsers(Config& config) {
-  Result<store::UserFile> users = ReadUsers(config, AllCommands(LocalFamilies()));
-  if (users.ok()) config.users = users.value();
-  return users.status();
-}
-
 void LimitFilesInMemory(Config& config, disk::PosixFiles& files) {
   const uint64_t whole = MachineMemory();
   config.memory_of_files = whole - std::min(whole, config.machine_memory);
@@ -276,7 +270,7 @@ int RunOnce(const std::vector<std::string>& arguments, store::FeatureLevel level
   TlsService tls(config);
   if (loaded.ok()) loaded = tls.Start();
   if (loaded.ok() && !line.help && !line.version) loaded = store::CheckLuaBuild();
-  if (loaded.ok()) loaded = LoadUsers(config);
+  if (loaded.ok()) loaded = LoadUsers(config, AllCommands(LocalFamilies()));
   if (loaded.ok()) loaded = AuditFile::Check(config);
   if (line.check) {
     std::fputs(Report(line, config, loaded).c_str(), stdout);

@@ -39,12 +39,13 @@ std::string_view ExcessWith(CaptureRules rules, const CaptureRule& added) {
   return {};
 }
 
-bool CheckXcapture(Argv argv, FeatureLevel /*level*/, resp::Reply& error) {
-  return ParseCapture(argv, 0, error).has_value();
+bool CheckXcapture(Argv argv, FeatureLevel level, resp::Reply& error) {
+  return ParseCapture(argv, 0, level >= kModulesLevel, error).has_value();
 }
 
 void Xcapture(Call& call) {
-  std::optional<CaptureRule> wanted = ParseCapture(call.argv, call.database(), call.reply);
+  std::optional<CaptureRule> wanted =
+      ParseCapture(call.argv, call.database(), call.feature_level() >= kModulesLevel, call.reply);
   if (!wanted) return;
   if (call.group().IsSharded() && !wanted->IsInOneSlot()) return call.reply.Error(kCrossSlot);
   const StreamValue* stream = nullptr;

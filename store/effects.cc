@@ -80,6 +80,10 @@ void Call::ReplicateRequest() {
   Replicate(command);
 }
 
+void Call::ReplicateWholeKey(std::string_view key) {
+  if (replicates()) ReplicateValue(*this, *Find(key));
+}
+
 void Call::RunWithEffect() {
   KeyList keys;
   reported_ = &keys;

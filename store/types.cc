@@ -62,6 +62,11 @@ const TypeRow* FindType(RdbType type) {
       [type](const TypeRow* row) { return std::ranges::count(row->rdb_types, type) > 0; });
 }
 
+const TypeRow* FindType(ModuleId id) {
+  return FindTypeIf(
+      [id](const TypeRow* row) { return std::ranges::count(row->rdb_modules, id) > 0; });
+}
+
 std::string_view TypeName(Type type) { return FindType(type)->name; }
 
 Collection* NewCollection(Type type, RecordHeap& heap) {

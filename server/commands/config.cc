@@ -7,6 +7,7 @@
 
 #include "server/commands/families.h"
 #include "server/commands/local_call.h"
+#include "server/commands/modules.h"
 #include "server/config/config_change.h"
 #include "server/config/descriptors.h"
 #include "server/config/directives.h"
@@ -157,6 +158,22 @@ bool FitsFeatureLevel(LocalCall& call, const std::vector<std::string>& words) {
   return row->check(argv, call.node.member().FeatureDemanded(), call.reply);
 }
 
+// False: the error was written.
+bool MayChangeModules(LocalCall& call, const std::vector<std::string>& words) {
+  const auto name = std::ranges::find(words, store::RowOf(store::Setting::kBuiltinModules).name);
+  if (name == words.end()) return true;
+  const bool are_on = call.node.machine().settings().has_modules();
+  if (are_on && name[1] == "no") {
+    call.reply.Error(store::kErrModulesAreFinal);
+    return false;
+  }
+  if (are_on || OtherShardsKnowModules(call.node)) return true;
+  call.reply.Error(
+      "ERR CONFIG SET failed (possibly related to argument 'builtin-modules') - all shards must be "
+      "up, and must have finished the upgrade to Kvorum 0.8.0 or newer");
+  return false;
+}
+
 void Set(LocalCall& call) {
   if (call.argv.size() % 2 != 0) return store::ReplyWrongArity(call.row, call.reply);
   std::vector<std::pair<std::string_view, std::string_view>> pairs;
@@ -176,7 +193,7 @@ void Set(LocalCall& call) {
   }
   const bool shares_password = SharesPassword(call);
   std::vector<std::string> words = GroupPart(changed, call.argv, shares_password);
-  if (!FitsFeatureLevel(call, words)) return;
+  if (!FitsFeatureLevel(call, words) || !MayChangeModules(call, words)) return;
   if (const std::string fault = RenewTls(call.node, changed, call.argv); !fault.empty()) {
     return call.reply.Error(fault);
   }

@@ -4,6 +4,7 @@
 #include "base/json.h"
 #include "server/commands/families.h"
 #include "server/commands/local_call.h"
+#include "server/commands/modules.h"
 #include "server/config/version.h"
 #include "server/node/acl/access.h"
 #include "server/node/audit/audit_log.h"
@@ -121,7 +122,7 @@ void WriteHello(LocalCall& call) {
                   : call.node.neighbours().IsMasterFor(kind) ? "master"
                                                              : "replica");
   call.reply.Bulk("modules");
-  call.reply.Array(0);
+  ReplyModules(call.node, call.reply);
   if (zone.empty()) return;
   call.reply.Bulk("availability_zone");
   call.reply.Bulk(zone);

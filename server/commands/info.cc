@@ -14,6 +14,7 @@
 #include "resp/format.h"
 #include "server/commands/diagnosis.h"
 #include "server/commands/memory_figures.h"
+#include "server/commands/modules.h"
 #include "server/config/cluster_id.h"
 #include "server/config/version.h"
 #include "server/node/capacity/room.h"
@@ -522,6 +523,13 @@ void Tls(const Scene& scene, Lines& lines) {
   add("tls_ca_cert", facts.authority);
 }
 
+void Modules(const Scene& scene, Lines& lines) {
+  for (const std::string_view name : ModuleNames(scene.node)) {
+    lines.Add("module", "name=" + std::string(name) + ",ver=" + std::to_string(kModuleVersion) +
+                            ",api=1,filters=0,usedby=[],using=[],options=[]");
+  }
+}
+
 struct Section {
   std::string_view name;
   std::string_view title;
@@ -537,6 +545,7 @@ constexpr Section kSections[] = {
     {"stats", "Stats", true, Stats},
     {"replication", "Replication", true, Replication},
     {"cpu", "CPU", true, Cpu},
+    {"modules", "Modules", true, Modules},
     {"commandstats", "Commandstats", false, EachCommand<AddCommandStats>},
     {"errorstats", "Errorstats", true, Errorstats},
     {"latencystats", "Latencystats", false, EachCommand<AddLatencyStats>},
@@ -569,6 +578,7 @@ std::string InfoText(const Node& node, const Session& client,
   Lines lines;
   for (const Section& section : kSections) {
     if (!Wanted(section, sections)) continue;
+    if (section.write == Modules && !node.machine().settings().has_modules()) continue;
     lines.Title(section.title);
     section.write(scene, lines);
   }

@@ -7,6 +7,7 @@
 #include "server/commands/families.h"
 #include "server/commands/info.h"
 #include "server/commands/local_call.h"
+#include "server/commands/modules.h"
 #include "server/commands/snapshots.h"
 #include "server/config/version.h"
 #include "server/node/cluster/leader_watch.h"
@@ -137,7 +138,7 @@ void Lolwut(LocalCall& call) {
 }
 
 // Some clients ask whether there are modules.
-void ModuleList(LocalCall& call) { call.reply.Array(0); }
+void ModuleList(LocalCall& call) { ReplyModules(call.node, call.reply); }
 
 constexpr uint32_t kFlagsAdmin = kFlagsLocal | store::kFlagAdmin;
 
@@ -145,8 +146,9 @@ constexpr CommandRow kModuleRows[] = {
     {.name = "module|list",
      .arity = 2,
      .flags = store::kFlagAdmin | store::kFlagNoScript,
-     .docs = {"Replies with an empty list, because Kvorum has no modules.", "4.0.0", "server",
-              "O(1)"},
+     .docs =
+         {"Lists the built-in JSON and Bloom filter commands under the names of Redis's modules.",
+          "4.0.0", "server", "O(1)"},
      .tips = "nondeterministic_output_order",
      .local = ModuleList},
     {.name = "module|help",

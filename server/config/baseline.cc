@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "server/config/limits.h"
+#include "store/users/selector.h"
 
 namespace kvorum::server {
 namespace {
@@ -28,7 +29,10 @@ std::vector<Baseline::Rewrite*> LostRewrites(Rewrites& rewrites, const ConfigFil
 bool WasReplaced(const Baseline::Rewrite& rewrite, const std::string& key,
                  const store::LineValue& value) {
   const auto before = rewrite.before.find(key);
-  return before != rewrite.before.end() && before->second.value == value;
+  if (before == rewrite.before.end()) return false;
+  // The rewrite may be from a time when lines lost the categories of modules.
+  return before->second.value == value ||
+         (value && before->second.value == store::WithoutModuleCategories(*value));
 }
 
 // The oldest version of a file is the likeliest to return, so the second oldest is forgotten.

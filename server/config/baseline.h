@@ -46,6 +46,7 @@ struct Baseline {
   ReplicatedLines lines{};                 // a line that differs from these is edited
   std::map<std::string, uint64_t> seen{};  // store::FileEdit::seen, by key
   std::vector<Rewrite> rewrites{};         // oldest first
+  bool has_module_categories = false;      // see Config
   friend bool operator==(const Baseline&, const Baseline&) = default;
 
   // A baseline in which nothing is edited.

@@ -65,6 +65,7 @@ std::string Baseline::Encode() const {
   }
   PutVarint(out, rewrites.size());
   for (const Rewrite& rewrite : rewrites) PutRewrite(out, rewrite);
+  if (has_module_categories) PutU8(out, 1);
   PutU32(out, Crc32c(0, out));
   return out;
 }
@@ -84,6 +85,7 @@ std::optional<Baseline> Baseline::Decode(std::string_view bytes) {
   }
   for (uint64_t left = in.Varint(); left > 0 && in.ok(); --left)
     baseline.rewrites.push_back(GetRewrite(in));
+  baseline.has_module_categories = in.remaining() > sizeof(uint32_t) && in.U8() == 1;
   const uint32_t crc = Crc32c(0, bytes.substr(0, bytes.size() - in.remaining()));
   if (in.U32() != crc || !in.Done()) return std::nullopt;
   return baseline;

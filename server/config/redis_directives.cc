@@ -294,11 +294,15 @@ constexpr Row kRows[] = {
     {"loadmodule",
      "",
      kLines,
-     {Fate::kDiffers, "modules are not loaded, and their commands are unknown"}},
+     {Fate::kDiffers,
+      "no file is loaded. JSON and Bloom filters are built in (builtin-modules), and the commands "
+      "of other modules are unknown"}},
     {"loadmodule-ex",
      "",
      kLines,
-     {Fate::kDiffers, "modules are not loaded, and their commands are unknown"}},
+     {Fate::kDiffers,
+      "no file is loaded. JSON and Bloom filters are built in (builtin-modules), and the commands "
+      "of other modules are unknown"}},
     {"min-replicas-to-write",
      "0",
      kNumber,

@@ -72,7 +72,24 @@ Result<store::UserFile> ReadUsers(const Config& config, const store::CommandInde
     note("user default", "nopass would let clients in without requirepass: remove one of the two");
   }
   if (!faults.empty()) return Status(StatusCode::kInvalid, faults);
+  for (auto& [name, rules] : users)
+    rules = store::WithoutModuleCategories(std::move(rules), config.has_module_categories);
   return users;
+}
+
+Status LoadUsers(Config& config, const store::CommandIndex& commands) {
+  config.has_module_categories = true;
+  const Result<store::UserFile> users = ReadUsers(config, commands);
+  config.has_module_categories = false;
+  if (!users.ok()) return users.status();
+  config.users = config.users_with_modules = users.value();
+  for (auto& [name, rules] : config.users) rules = store::WithoutModuleCategories(std::move(rules));
+  return Status::Ok();
+}
+
+void UseModuleCategories(Config& config) {
+  config.has_module_categories = true;
+  for (const auto& [name, rules] : config.users_with_modules) config.users[name] = rules;
 }
 
 bool IsAdministrator(const Config& config, std::string_view name,

@@ -19,6 +19,10 @@ namespace kvorum::server {
 std::filesystem::path AclPath(const Config& config);
 // Checks all rules and hashes the passwords. The error names each wrong line.
 Result<store::UserFile> ReadUsers(const Config& config, const store::CommandIndex& commands);
+// At the start. Sets `config.users`, without the categories of modules.
+Status LoadUsers(Config& config, const store::CommandIndex& commands);
+// From now on, user lines keep their rules for @json and @bloom.
+void UseModuleCategories(Config& config);
 // For a node that has no log yet: whether its configuration lets this client send RAFT BEGIN.
 bool IsAdministrator(const Config& config, std::string_view name,
                      std::optional<std::string_view> password);

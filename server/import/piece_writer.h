@@ -23,6 +23,8 @@ class PieceSink {
   [[nodiscard]] virtual bool WantsKey(uint8_t /*database*/, std::string_view /*key*/) const {
     return true;
   }
+  // Whether the target has JSON and Bloom filters.
+  [[nodiscard]] virtual bool has_modules() const { return false; }
   // The offset of the stream up to which a majority has the data.
   [[nodiscard]] virtual uint64_t applied() const { return 0; }
 };

@@ -9,6 +9,8 @@
 
 #include "base/crc64.h"
 #include "resp/format.h"
+#include "store/command/type_row.h"
+#include "store/keyspace/import_state.h"
 #include "store/rdb/rdb.h"
 
 namespace kvorum::server {
@@ -130,8 +132,21 @@ class RdbFile {
     const std::string name(String());
     const std::string_view value = String();
     if (name == "lua") Add({"SCRIPT", "LOAD", value});
+    if (name == "redis-ver" || name == "valkey-ver") TellSourceKind(name == "valkey-ver", value);
     if (name == "repl-stream-db")
       stream_database_ = Database(resp::ParseUnsigned(value).value_or(0));
+  }
+
+  // Valkey 7.2 gives both versions.
+  void TellSourceKind(bool is_valkey, std::string_view version) {
+    using store::SourceKind;
+    is_valkey_ |= is_valkey;
+    const bool is_old = resp::ParseUnsigned(version.substr(0, version.find('.'))) < 8;
+    const SourceKind kind = is_valkey_ ? SourceKind::kValkey
+                            : is_old   ? SourceKind::kRedis7
+                                       : SourceKind::kRedis8;
+    if (out_.sink().has_modules())
+      Add({store::kSourceKindStep, std::to_string(static_cast<int>(kind))});
   }
 
   void ReadKey(RdbType type) {
@@ -158,9 +173,11 @@ class RdbFile {
 
   // The reader goes on where it can, so that one error counts all such keys.
   void PassForeignKey(Mark type, bool is_wanted) {
+    const bool is_off = type == Mark::kModuleValue && store::FindType(PeekModuleId()) != nullptr;
     const std::string name = NameOf(type);
-    const std::string fault =
-        "the key '" + store::PlainLine(key_) + "' is " + name + ", which Kvorum does not have";
+    const std::string fault = "the key '" + store::PlainLine(key_) + "' is " + name +
+                              ", which Kvorum does not have" +
+                              (is_off ? " while builtin-modules is off" : "");
     if (is_wanted && in_.ok()) {
       if (foreign_keys_.empty()) {
         first_foreign_ = fault;
@@ -209,22 +226,26 @@ class RdbFile {
     if (IsArray(type)) return "an array";
     if (type != Mark::kModuleValue && type != Mark::kModuleValueOld)
       return "of type " + std::to_string(static_cast<int>(type));
-    return "of the module type " + ModuleTypeName();
+    const store::ModuleId id(Length());
+    const auto has_name = [&id](const store::TypeRow* row) {
+      return std::ranges::count(row->rdb_modules, id.Name(), &store::ModuleId::Name) > 0;
+    };
+    const bool is_other_version =
+        store::FindType(id) == nullptr && std::ranges::any_of(store::TypeRows(), has_name);
+    return "of the module type " + id.Name() +
+           (is_other_version ? " in version " + std::to_string(id.version()) : "");
   }
 
-  // Nine letters of six bits, and a version of ten bits.
-  std::string ModuleTypeName() {
-    constexpr std::string_view kLetters =
-        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-    const uint64_t id = Length();
-    std::string name;
-    for (int shift = 58; shift >= 10; shift -= 6) name += kLetters[id >> shift & 63];
-    return name;
+  store::ModuleId PeekModuleId() {
+    constexpr size_t kLongestLengthBytes = 9;
+    return store::ModuleId(store::RdbReader(in_.Peek(kLongestLengthBytes)).Length());
   }
 
   // False: an unknown type.
   bool SkipValue(RdbType type) {
     switch (type) {
+      case RdbType::kModule:
+        return SkipModuleValue();
       case RdbType::kHashListpackWithDeadlines:
         Skip("ts");
         return true;
@@ -274,6 +295,13 @@ class RdbFile {
     return false;
   }
 
+  bool SkipModuleValue() {
+    if (!out_.sink().has_modules() || store::FindType(PeekModuleId()) == nullptr) return false;
+    Length();
+    SkipModuleFields();
+    return true;
+  }
+
   // store/streams/rdb_stream.cc says what the fields mean.
   void SkipStream(RdbType type) {
     const bool counts = type >= RdbType::kStreamListpacks2;
@@ -299,7 +327,7 @@ class RdbFile {
 
   // Data of a module beside its keys. Redis 8 writes some even if nobody has used a module.
   void SkipModuleData() {
-    out_.Warn("data of the module type " + ModuleTypeName() +
+    out_.Warn("data of the module type " + store::ModuleId(Length()).Name() +
               " outside of keys, such as index definitions, are not imported");
     SkipModuleFields();
   }
@@ -380,6 +408,7 @@ class RdbFile {
   SourceBytes& in_;
   PieceWriter& out_;
   uint16_t version_ = 0;
+  bool is_valkey_ = false;
   uint64_t selected_ = 0;  // may not exist here
   uint8_t database_ = 0;
   uint8_t stream_database_ = 0;

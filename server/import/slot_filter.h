@@ -53,6 +53,7 @@ class FilteredSink final : public PieceSink {
     sink_.Put(std::move(piece));
   }
   [[nodiscard]] bool wanted() const override { return sink_.wanted(); }
+  [[nodiscard]] bool has_modules() const override { return sink_.has_modules(); }
   [[nodiscard]] uint64_t applied() const override { return sink_.applied(); }
 
  private:

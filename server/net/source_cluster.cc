@@ -113,6 +113,7 @@ class ClusterImport {
 
     void Put(store::ImportPiece piece) override { owner.Merge(*this, std::move(piece)); }
     [[nodiscard]] bool wanted() const override { return owner.IsWanted() && !has_moved; }
+    [[nodiscard]] bool has_modules() const override { return owner.sink_.has_modules(); }
     [[nodiscard]] uint64_t applied() const override { return owner.AppliedAt(*this); }
 
     ClusterImport& owner;

@@ -22,6 +22,7 @@ bool SourceThread::Start(const store::ImportState& from, const SlotSet& slots) {
   if (runs_) return false;
   thread_.Join();
   applied_ = 0;
+  has_modules_ = from.source_kind != store::SourceKind::kNotAsked;
   wanted_ = true;
   runs_ = true;
   const Status started = thread_.Start("kvorum-source", [this, config = config_, from, slots] {

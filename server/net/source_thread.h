@@ -32,6 +32,7 @@ class SourceThread final : public ImportSource, private PieceSink {
  private:
   void Put(store::ImportPiece piece) override;
   [[nodiscard]] bool wanted() const override { return wanted_; }
+  [[nodiscard]] bool has_modules() const override { return has_modules_; }
   [[nodiscard]] uint64_t applied() const override { return applied_; }
 
   const Config& config_;
@@ -42,6 +43,7 @@ class SourceThread final : public ImportSource, private PieceSink {
   std::atomic<bool> wanted_ = false;
   std::atomic<bool> runs_ = false;
   std::atomic<uint64_t> applied_ = 0;
+  bool has_modules_ = false;  // changes only while no thread runs
   Thread thread_;
 };
 

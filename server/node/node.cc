@@ -485,6 +485,9 @@ void Node::ReadsLost() {
 // ---- parts --------------------------------------------------------------------------------------
 
 const store::CommandIndex& Node::commands() const { return parts_->index; }
+const store::CommandIndex& Node::shown_commands() const {
+  return machine().settings().has_modules() ? parts_->index : parts_->index_without_modules;
+}
 Sessions& Node::sessions() { return parts_->sessions; }
 const Sessions& Node::sessions() const { return parts_->sessions; }
 Statistics& Node::stats() { return parts_->stats; }

@@ -175,6 +175,7 @@ struct Node::Parts {
         busy(node, sessions, access, notifications.watchers(), router, input, budget) {}
 
   store::CommandIndex index;
+  store::CommandIndex index_without_modules = index.WithoutModules();
   Statistics stats;
   AuditLog audit;
   ShardMapCache groups;

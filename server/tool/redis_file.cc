@@ -29,6 +29,7 @@ class MachineSink : public PieceSink {
   }
 
   [[nodiscard]] bool wanted() const override { return machine_.import().trouble.empty(); }
+  [[nodiscard]] bool has_modules() const override { return true; }
   [[nodiscard]] bool WantsKey(uint8_t database, std::string_view key) const override {
     return !filter_ || filter_(database, key);
   }

@@ -89,9 +89,15 @@ struct Shared {
   store::FunctionLibraries functions;
   store::ExpiryHold hold;
   store::CaptureRules captures;
+  bool has_modules = false;
 
   // `slots`: those that are taken from this source.
   Status Take(SnapshotHead& head, const SlotSet& slots) {
+    for (const auto& [kind, body] : head.frames) {
+      store::Settings one;
+      has_modules |= kind == SnapshotKind::kSetting && store::ReadSnapshotSetting(body, one) &&
+                     one.has_modules();
+    }
     for (const std::string& body : head.Extract(SnapshotKind::kCaptures)) {
       store::CaptureRules other;
       if (!other.Load(body)) return MalformedFrame();
@@ -139,6 +145,7 @@ Result<std::string> MergedHead(SnapshotHead head, const Shared& shared, const Sl
     if (!store::ReadSnapshotSetting(body, settings)) return MalformedFrame();
   }
   if (maxmemory) settings.Set(store::Setting::kMaxmemory, *maxmemory);
+  if (shared.has_modules) settings.Set(store::Setting::kBuiltinModules, 1);
   std::string bytes;
   head.AppendTo(bytes);
   store::AppendSnapshotSettings(bytes, settings);

@@ -99,7 +99,8 @@ void RunCommand(const Call::Context& context, const CommandRow& row, Argv argv,
                 const Call::Scene& scene, resp::Reply& reply) {
   // An older release beside this one does not know this command. Both must come to the same state,
   // so it stays unknown until its level is in force.
-  if (row.level > context.level) return ReplyUnknownCommand(argv, reply);
+  if (row.level > context.level || (row.IsOfModule() && !context.keyspace.settings().has_modules()))
+    return ReplyUnknownCommand(argv, reply);
   if (context.keyspace.import().active() && !context.imports) {
     const std::string refusal = ImportRefusal(context.keyspace.import(), row);
     if (!refusal.empty()) return reply.Error(refusal);

@@ -117,6 +117,11 @@ class Call {
   }
   // The level in force. It decides between an old and a new behaviour.
   [[nodiscard]] FeatureLevel feature_level() const { return context_.level; }
+  [[nodiscard]] bool has_modules() const { return context_.keyspace.settings().has_modules(); }
+  // Whether the row belongs to a module, and modules are off.
+  [[nodiscard]] bool IsOff(const CommandRow& row) const {
+    return row.IsOfModule() && !has_modules();
+  }
   // How doubles become text. Before kCorrectedLevel long whole numbers were rounded.
   [[nodiscard]] resp::LongNumbers long_numbers() const { return LongNumbersAt(context_.level); }
   static resp::LongNumbers LongNumbersAt(FeatureLevel level) {
@@ -293,6 +298,7 @@ class Call {
   void PassImport() { context_.imports = true; }
   // This command comes from the source of an import.
   [[nodiscard]] bool imports() const { return context_.imports; }
+  [[nodiscard]] SourceKind source_kind() const { return context_.keyspace.import().source_kind; }
   // For EXEC: whether a watched key has changed since the entry `since`.
   [[nodiscard]] RecentChanges::Changed ChangedSince(Index since, uint8_t number,
                                                     std::string_view key) const {
@@ -392,6 +398,8 @@ class Call {
   }
   void Replicate(std::initializer_list<std::string_view> command) { Replicate(Argv(command)); }
   void ReplicateRequest();
+  // Sends the key's whole value, and its deadline.
+  void ReplicateWholeKey(std::string_view key);
   // Runs the handler, and adds the row's effect to the stream (store/effects.cc).
   void RunWithEffect();
 

@@ -18,7 +18,8 @@ uint16_t ParseCaptureClasses(std::string_view letters) {
     if (letter != 'A' && CaptureRule::kClasses.find(letter) == std::string_view::npos) return 0;
     classes |= letter == 'A' ? CaptureRule::kAllClasses : EventClass(letter);
   }
-  return static_cast<uint16_t>(classes);
+  const bool has_all = (classes & CaptureRule::kAllClasses) == CaptureRule::kAllClasses;
+  return has_all ? CaptureRule::kAllClasses : static_cast<uint16_t>(classes);
 }
 
 std::string TakeCaptureName(Options& options, std::string_view name) {
@@ -29,7 +30,8 @@ std::string TakeCaptureName(Options& options, std::string_view name) {
 
 }  // namespace
 
-std::optional<CaptureRule> ParseCapture(Argv argv, uint8_t database, resp::Reply& error) {
+std::optional<CaptureRule> ParseCapture(Argv argv, uint8_t database, bool knows_class_d,
+                                        resp::Reply& error) {
   Options options(argv, 2);
   CaptureRule rule{.database = database, .stream = TakeCaptureName(options, argv[1])};
   bool has_prefix = false;
@@ -39,8 +41,11 @@ std::optional<CaptureRule> ParseCapture(Argv argv, uint8_t database, resp::Reply
     if (options.Is("prefix") && !std::exchange(has_prefix, true)) {
       rule.prefix = TakeCaptureName(options, options.Argument());
     } else if (options.Is("events") && !std::exchange(has_classes, true)) {
-      rule.classes = ParseCaptureClasses(options.Argument());
-      if (rule.classes == 0) options.Fail("ERR EVENTS takes some of the letters g$lshzxetA");
+      const std::string_view letters = options.Argument();
+      rule.classes = ParseCaptureClasses(letters);
+      if (!knows_class_d && (rule.classes == 0 || letters.find('d') != std::string_view::npos))
+        options.Fail("ERR EVENTS takes some of the letters g$lshzxetA");
+      if (rule.classes == 0) options.Fail("ERR EVENTS takes some of the letters g$lshzxetdA");
     } else if (options.Is("maxbytes") && !std::exchange(has_size, true)) {
       rule.max_bytes = static_cast<uint64_t>(resp::ParseMemory(options.Argument()).value_or(0));
       if (!rule.IsValid()) options.Fail("ERR MAXBYTES takes a size from 64kb to 4gb");
@@ -55,7 +60,7 @@ std::optional<CaptureRule> ParseCapture(Argv argv, uint8_t database, resp::Reply
 std::optional<CaptureRule> RuleIn(const CommandRow& row, Argv argv, uint8_t database) {
   if (row.opcode != Opcode::kXcapture) return std::nullopt;
   resp::Reply ignored = resp::Reply::Discard();
-  return ParseCapture(argv, database, ignored);
+  return ParseCapture(argv, database, /*knows_class_d=*/true, ignored);
 }
 
 }  // namespace kvorum::store

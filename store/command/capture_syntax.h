@@ -13,7 +13,8 @@
 namespace kvorum::store {
 
 // Nothing: the error was written.
-std::optional<CaptureRule> ParseCapture(Argv argv, uint8_t database, resp::Reply& error);
+std::optional<CaptureRule> ParseCapture(Argv argv, uint8_t database, bool knows_class_d,
+                                        resp::Reply& error);
 
 // Nothing: the command is no XCAPTURE, or is malformed.
 std::optional<CaptureRule> RuleIn(const CommandRow& row, Argv argv, uint8_t database);

@@ -299,6 +299,9 @@ struct CommandRow {
     return Has(kFlagDenyOom) && !(Has(kFlagDrains) && in_force >= kDrainLevel);
   }
   [[nodiscard]] constexpr Topic topic() const { return docs.group.topic(); }
+  [[nodiscard]] constexpr bool IsOfModule() const {
+    return level >= kModulesLevel && !docs.group.row().module.empty();
+  }
   [[nodiscard]] constexpr bool MovesKeys() const {
     return movable_keys.count_at != 0 || !movable_keys.word.empty() || find_keys != nullptr;
   }
@@ -334,6 +337,7 @@ constexpr const char* RowFault(const CommandRow& row) {
   if (row.route != Route::kLocal && (row.route == Route::kWrite) != row.Has(kFlagWrite))
     return "write flag";
   if ((row.route == Route::kWrite) != (row.effect != Effect::kUnset)) return "effect";
+  if (!row.docs.group.row().module.empty() && row.level < kModulesLevel) return "level of a module";
   if (row.keys.first != 0 && row.keys.step == 0) return "key step";
   int open = 0;
   for (const char c : row.syntax) {

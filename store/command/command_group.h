@@ -37,6 +37,8 @@ struct GroupRow {
   Topic topic;
   std::string_view name;
   std::string_view category = {};  // of ACL rules
+  // The name of Redis's module with these commands. They exist once builtin-modules is on.
+  std::string_view module = {};
 };
 
 inline constexpr GroupRow kCommandGroups[] = {

@@ -20,6 +20,9 @@ inline constexpr std::string_view kErrStringTooLong =
 inline constexpr std::string_view kErrSameObject =
     "ERR source and destination objects are the same";
 inline constexpr std::string_view kErrOverflow = "ERR increment or decrement would overflow";
+inline constexpr std::string_view kErrModulesAreFinal =
+    "ERR CONFIG SET failed (possibly related to argument 'builtin-modules') - it cannot be turned "
+    "off again";
 inline constexpr std::string_view kExecAborted = "EXECABORT Transaction discarded because of: ";
 
 }  // namespace kvorum::store

@@ -15,6 +15,7 @@
 #include "base/status.h"
 #include "base/time.h"
 #include "store/command/command.h"
+#include "store/rdb/module_value.h"
 #include "store/rdb/rdb.h"
 #include "store/rdb/rdb_value_writer.h"
 #include "store/tree/collection.h"
@@ -66,6 +67,8 @@ struct TypeRow {
   // --- The rest is for collections only.
   Collection* (*create)(RecordHeap&) = nullptr;
   std::span<const RdbType> rdb_types{};
+  // For RdbType::kModule. A type with these exists once builtin-modules is on.
+  std::span<const ModuleId> rdb_modules{};
   // Fills an empty collection from the bytes behind the RDB type. False: malformed.
   bool (*load_rdb)(RdbType, RdbReader&, Collection&) = nullptr;
   // The collection must outlive the writer, and must not change.
@@ -74,13 +77,16 @@ struct TypeRow {
   Status (*rebuild)(const Collection&, const Rebuild&) = nullptr;
   // Null: `rebuild` suits every value.
   bool (*can_rebuild)(const Collection&) = nullptr;
+
+  [[nodiscard]] bool IsOfModule() const { return !rdb_modules.empty(); }
 };
 
 [[nodiscard]] std::span<const TypeRow* const> TypeRows();
-// These three return null if there is no such type.
+// These return null if there is no such type.
 [[nodiscard]] const TypeRow* FindType(Type type);
 [[nodiscard]] const TypeRow* FindType(std::string_view name);
 [[nodiscard]] const TypeRow* FindType(RdbType type);
+[[nodiscard]] const TypeRow* FindType(ModuleId id);
 
 // Appends the RDB type and the value, without elements that have expired by `now`.
 void SaveRdb(const Record& record, UnixMs now, std::string& out);

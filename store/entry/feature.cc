@@ -28,9 +28,18 @@ std::optional<FeatureRaise> ReadRaise(Argv argv) {
   return FeatureRaise{static_cast<FeatureLevel>(*level), release};
 }
 
+// Every release raises the level in a cluster's first moments. So no program can rely on the
+// absence of modules yet, unless the level was held back while it stored data.
+bool IsNewCluster(const Keyspace& keyspace) {
+  return keyspace.feature_level() == kFirstFeatureLevel && keyspace.DataBytes() == 0;
+}
+
 void Raise(Call& call) {
   if (const auto raise = ReadRaise(call.argv)) {
-    call.WritableKeyspace().RaiseFeatureLevel(raise->level);
+    Keyspace& keyspace = call.WritableKeyspace();
+    if (raise->level >= kModulesLevel && IsNewCluster(keyspace))
+      keyspace.settings().Set(Setting::kBuiltinModules, 1);
+    keyspace.RaiseFeatureLevel(raise->level);
   }
   call.reply.Ok();
 }
@@ -70,6 +79,9 @@ void ChangeSettings(Call& call) {
   }
   Keyspace& keyspace = call.WritableKeyspace();
   const bool is_local = founds || resp::EqualsIgnoreCase(call.Arg(1), "edited");
+  if (!is_local && keyspace.settings().has_modules() &&
+      std::ranges::count(changes, std::pair(Setting::kBuiltinModules, int64_t{0})) > 0)
+    return call.reply.Error(kErrModulesAreFinal);
   for (const auto& [setting, value] : changes) {
     if (!founds || !keyspace.settings().IsSet(setting)) keyspace.settings().Set(setting, value);
     if (!is_local) keyspace.StampSetting(setting);

@@ -44,8 +44,10 @@ void RemoveData(Call& call) {
     call.RunInner({StoreIndex().FindFor(argv), argv, 0, false}, 0, ignored);
 }
 
-void BeginRun(ImportState& state, Stage stage) {
+void BeginRun(Call& call, Stage stage) {
+  ImportState& state = call.WritableKeyspace().import();
   state = {.stage = stage, .run = state.run + 1, .files_done = state.files_done};
+  if (state.active() && call.has_modules()) state.source_kind = SourceKind::kUnknown;
 }
 
 bool MovesSlots(Call& call) {
@@ -84,7 +86,7 @@ void Follow(Call& call, ImportState& state) {
     state.trouble = "not connected yet";
     state.masters.resize(std::min(state.masters.find(" @"), state.masters.size()));  // old seeds
   } else {
-    BeginRun(state, Stage::kCopying);
+    BeginRun(call, Stage::kCopying);
   }
   state.source = host;
   state.from_cluster = from_cluster;
@@ -107,7 +109,7 @@ void ReplicaOf(Call& call) {
   if (!state.active()) return call.reply.Ok();
   if (aborts) RemoveData(call);
   if (!aborts && ReadinessOf(call, state) == "partial") return call.reply.Error(kErrPartial);
-  BeginRun(state, Stage::kNone);
+  BeginRun(call, Stage::kNone);
   call.reply.Ok();
 }
 
@@ -118,7 +120,7 @@ void ImportFiles(Call& call) {
   if (state.from_server() || (state.stage == Stage::kCopying && state.node != node))
     return call.reply.Error("ERR another import is under way");
   if (!state.active() && HasData(call.WritableKeyspace())) return call.reply.Error(kErrHasData);
-  BeginRun(state, Stage::kCopying);
+  BeginRun(call, Stage::kCopying);
   state.node = node;
   state.source = call.Arg(2);
   call.reply.Ok();
@@ -128,9 +130,16 @@ void RunImported(Call& call, uint8_t database, Argv argv, uint64_t place, resp::
   const bool shard = resp::EqualsIgnoreCase(argv[0], "spublish");
   if (argv.size() == 3 && (shard || resp::EqualsIgnoreCase(argv[0], "publish")))
     return call.Publish(argv[1], argv[2], shard);
+  if (argv.size() == 2 && argv[0] == kSourceKindStep && call.has_modules()) {
+    const uint64_t kind = resp::ParseUnsigned(argv[1]).value_or(0);
+    if (kind > static_cast<uint64_t>(SourceKind::kValkey)) return reply.Error("unknown kind");
+    call.WritableKeyspace().import().source_kind = static_cast<SourceKind>(kind);
+    return;
+  }
   const CommandRow* const row = StoreIndex().FindFor(argv);
   if (row == nullptr || row->Has(kFlagAdmin) || row->level > call.feature_level())
     return reply.Error("unknown command");
+  if (call.IsOff(*row)) return reply.Error("unknown command, because builtin-modules is off");
   if (!CheckArity(*row, argv.size())) return ReplyWrongArity(*row, reply);
   call.RunInner({row, argv, database, false}, place, reply);
 }
@@ -170,7 +179,7 @@ void ApplyPiece(Call& call) {
   ++state.pieces;
   if (kind == Kind::kEnd) {
     state.files_done = true;
-    return BeginRun(state, Stage::kNone);
+    return BeginRun(call, Stage::kNone);
   }
   if (kind == Kind::kBegin) RemoveData(call);
   const bool bad_news = kind == Kind::kLinkLost || kind == Kind::kFailure;

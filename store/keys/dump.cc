@@ -72,7 +72,9 @@ bool CheckRestore(Argv argv, FeatureLevel /*level*/, resp::Reply& error) {
 
 // A new record with the value in `in`. Null: malformed.
 Record* LoadCollection(Call& call, RdbType type, RdbReader& in, std::optional<UnixMs> deadline) {
-  const TypeRow* const row = FindType(type);
+  const TypeRow* const row = type == RdbType::kModule && call.has_modules()
+                                 ? FindType(ModuleId(RdbReader(in).Length()))
+                                 : FindType(type);
   if (row == nullptr || row->level > call.feature_level()) return nullptr;
   Database& db = call.WritableDb();
   OwnedCollection value(row->create(db.heap()));

@@ -50,7 +50,8 @@ bool LoadRules(Reader& in, uint64_t count, std::vector<CaptureRule>& rules) {
 }  // namespace
 
 bool CaptureRule::Wants(const KeyEvent& event) const {
-  return (classes & EventClass(event.letter)) != 0;
+  return (classes & EventClass(event.letter)) != 0 ||
+         (event.letter == 'd' && classes == kAllClasses);
 }
 
 bool CaptureRule::IsInOneSlot() const {
@@ -61,8 +62,9 @@ uint16_t CaptureRule::slot() const { return SlotOf(stream); }
 
 bool CaptureRule::IsValid() const {
   return database < kDatabases && stream.size() <= kMostNameBytes &&
-         prefix.size() <= kMostNameBytes && classes != 0 && classes <= kAllClasses &&
-         max_bytes >= kLeastMaxBytes && max_bytes <= kMostMaxBytes;
+         prefix.size() <= kMostNameBytes && classes != 0 &&
+         classes < (kAllClasses | kModuleClass) && max_bytes >= kLeastMaxBytes &&
+         max_bytes <= kMostMaxBytes;
 }
 
 const CaptureRule* CaptureRules::Find(uint8_t database, std::string_view stream) const {

@@ -28,8 +28,10 @@ struct CaptureRule {
   static constexpr uint64_t kLeastMaxBytes = uint64_t{64} << 10;
   static constexpr uint64_t kMostMaxBytes = uint64_t{4} << 30;
   // They are the first letters of kEventClasses, so EventClass gives their bits.
-  static constexpr std::string_view kClasses = "g$lshzxet";
-  static constexpr uint16_t kAllClasses = (1U << kClasses.size()) - 1;
+  static constexpr std::string_view kClasses = "g$lshzxetd";
+  static constexpr uint16_t kModuleClass = 1U << kClasses.find('d');
+  // All other classes together include that of modules, as they have in stored rules for `A`.
+  static constexpr uint16_t kAllClasses = kModuleClass - 1;
 
   uint8_t database = 0;
   std::string stream{};

@@ -8,7 +8,7 @@ namespace kvorum::store {
 
 void ImportState::Save(std::string& out) const {
   PutU8(out, static_cast<uint8_t>(stage));
-  PutU8(out, files_done ? 1 : 0);
+  PutU8(out, static_cast<uint8_t>(2 * static_cast<int>(source_kind) + (files_done ? 1 : 0)));
   PutU8(out, database);
   PutU16(out, port);
   PutFixed(out, piece_at);
@@ -20,7 +20,9 @@ void ImportState::Save(std::string& out) const {
 bool ImportState::Load(std::string_view bytes) {
   Reader in(bytes);
   stage = static_cast<Stage>(in.U8());
-  files_done = in.U8() != 0;
+  const uint8_t kind_and_done = in.U8();
+  files_done = kind_and_done % 2 != 0;
+  source_kind = static_cast<SourceKind>(kind_and_done / 2);
   database = in.U8();
   port = in.U16();
   piece_at = in.Fixed<UnixMs>();
@@ -28,7 +30,8 @@ bool ImportState::Load(std::string_view bytes) {
   for (std::string* text : {&source, &stream_id, &trouble}) *text = in.String();
   from_cluster = in.remaining() > 0;
   if (from_cluster) masters = in.String();
-  return in.Done() && run != 0 && stage <= Stage::kFailed && database < kDatabases;
+  return in.Done() && run != 0 && stage <= Stage::kFailed && database < kDatabases &&
+         source_kind <= SourceKind::kValkey;
 }
 
 }  // namespace kvorum::store

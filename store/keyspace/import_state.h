@@ -15,6 +15,17 @@
 
 namespace kvorum::store {
 
+// Servers give different results for some commands of modules. Append-only.
+enum class SourceKind : uint8_t {
+  kNotAsked,  // the import began while builtin-modules was off
+  kUnknown,
+  kRedis7,  // or older
+  kRedis8,  // or newer
+  kValkey,
+};
+// The step of an import that tells the kind by its number. No client can send it.
+inline constexpr std::string_view kSourceKindStep = "source-kind";
+
 struct ImportState {
   // Append-only.
   enum class Stage : uint8_t {
@@ -39,6 +50,7 @@ struct ImportState {
   bool from_cluster = false;  // `source` is one node of a Redis Cluster
   // In place of `stream_id`: the position at each master (server/import/redis_cluster.h).
   std::string masters{};
+  SourceKind source_kind = SourceKind::kNotAsked;
 
   [[nodiscard]] bool active() const { return stage != Stage::kNone; }
   [[nodiscard]] bool from_server() const { return active() && port != 0; }

@@ -130,6 +130,11 @@ constexpr SettingRow kSettings[] = {
      "always 64 MiB.",
      {},
      kLargeScriptsLevel},
+    {Setting::kBuiltinModules, "builtin-modules", "", SettingKind::kChoice, 0, 0, 1,
+     "Whether the JSON and Bloom filter commands exist. A new cluster has them, unless a node's "
+     "configuration says no. After an upgrade they stay off until this is set to yes, which is "
+     "final.",
+     "no yes", kModulesLevel},
 };
 
 consteval bool ValidSettings() {

@@ -44,6 +44,7 @@ enum class Setting : uint8_t {
   kStreamIdmpMaxsize,
   kDisabledCommands,
   kScriptMemoryLimit,
+  kBuiltinModules,
   kEnd,
 };
 inline constexpr size_t kSettingCount = static_cast<size_t>(Setting::kEnd);
@@ -103,8 +104,11 @@ class Settings {
   [[nodiscard]] int64_t Get(Setting setting) const { return values_[At(setting)]; }
   // False: the leader's configuration may still give the first value.
   [[nodiscard]] bool IsSet(Setting setting) const { return set_[At(setting)]; }
+  // Whether the commands and types of Redis's modules exist.
+  [[nodiscard]] bool has_modules() const { return Get(Setting::kBuiltinModules) != 0; }
+  // Modules stay on, because their keys may exist.
   void Set(Setting setting, int64_t value) {
-    values_[At(setting)] = value;
+    if (setting != Setting::kBuiltinModules || !has_modules()) values_[At(setting)] = value;
     set_[At(setting)] = true;
   }
   friend bool operator==(const Settings&, const Settings&) = default;

@@ -178,7 +178,8 @@ const CommandRow* RowOf(const std::vector<std::string_view>& argv) {
   const CommandRow* row = StoreIndex().Find(argv[0]);
   if (row != nullptr && row->subcommand_count != 0)
     row = argv.size() < 2 ? nullptr : CommandIndex::FindSubcommand(*row, argv[1]);
-  return row != nullptr && row->level <= level ? row : nullptr;
+  return row != nullptr && row->level <= level && !ScriptRun::current->call.IsOff(*row) ? row
+                                                                                        : nullptr;
 }
 
 const CommandRow* RowForRights(const std::vector<std::string_view>& argv) {

@@ -18,9 +18,10 @@ namespace {
 constexpr size_t kMostWritingScripts = 4096;
 
 // A later release must not count the commands that it has added.
-bool IsWriteName(std::string_view word, FeatureLevel level) {
-  const auto is_write = [level](const CommandRow& row) {
-    return row.route == Route::kWrite && row.level <= level && !row.Has(kFlagNoScript);
+bool IsWriteName(std::string_view word, const Call& call) {
+  const auto is_write = [&call](const CommandRow& row) {
+    return row.route == Route::kWrite && row.level <= call.feature_level() && !call.IsOff(row) &&
+           !row.Has(kFlagNoScript);
   };
   const CommandRow* const row = StoreIndex().Find(word);
   return row != nullptr && (is_write(*row) || std::ranges::any_of(row->subcommands(), is_write));
@@ -76,7 +77,7 @@ ScriptRun::Names NamesIn(ScriptRun& run) {
   ScriptRun::Names called;
   ScriptRun::Names mentioned;
   const auto note = [&](std::string_view word, bool is_called) {
-    const bool write = IsWriteName(word, run.call.feature_level());
+    const bool write = IsWriteName(word, run.call);
     const bool logged = IsLoggedName(word, run.call);
     mentioned = {mentioned.write || write, mentioned.logged_call || logged};
     if (is_called) called = {called.write || write, called.logged_call || logged};

@@ -154,8 +154,7 @@ void SlotExport::Walk(size_t slice_bytes) {
   slice_bytes_ = std::clamp<size_t>(slice_bytes, 1, kPieceWeight);
   // A target that cannot read capture rules refuses this shard's level.
   const auto moves = [&](const CaptureRule& rule) { return range_.Has(rule.slot()); };
-  if (level_ < kCaptureLevel && std::ranges::any_of(keyspace_.captures().all(), moves))
-    QueueSettings();
+  if (std::ranges::any_of(keyspace_.captures().all(), moves)) QueueSettings();
   if (walked_bytes_ > 0 || overflowed_) return;
   walks_ = true;
   while (!walked() && walked_bytes_ < slice_bytes_) {

@@ -8,10 +8,13 @@
 #include "store/command/families.h"
 #include "store/command/index.h"
 #include "store/command/keys.h"
+#include "store/command/type_row.h"
 #include "store/migration/steps.h"
 
 namespace kvorum::store {
 namespace {
+
+constexpr std::string_view kLacksModules = "has builtin-modules off, and the source has such keys";
 
 // Applies the steps of one piece. Each function returns whether its step was valid.
 class StepRunner {
@@ -76,6 +79,11 @@ class StepRunner {
     if (static_cast<MigrationStep>(in.U8()) != MigrationStep::kRecord ||
         !ReadSnapshotRecord(in.String(), 0, head) || !Arrives(head.database, head.key))
       return false;
+    if (const TypeRow* const type = FindType(head.type);
+        type && type->IsOfModule() && !has_modules_) {
+      failure_ = kLacksModules;
+      return false;
+    }
     Database& database = keyspace_.Open(head.database);
     OwnedCollection content(NewCollection(head.type, database.heap()));
     if (content == nullptr || !content->Extend(in.Take(in.remaining()), /*is_first=*/true))
@@ -157,6 +165,10 @@ class StepRunner {
     const Call::Scene scene{number, in.Fixed<UnixMs>(), in.U64()};
     const uint32_t checksum = in.U32();
     if (row == nullptr || !IsReplayable(*row) || row->level > arrival_.level) return false;
+    if (row->IsOfModule() && !has_modules_) {
+      failure_ = kLacksModules;
+      return false;
+    }
     argv_.assign(1, row->name);
     while (in.ok() && in.remaining() > 0) argv_.push_back(in.String());
     if (!in.ok() || !CheckArity(*row, argv_.size())) return false;
@@ -185,6 +197,7 @@ class StepRunner {
 
   Keyspace& keyspace_;
   size_t max_string_bytes_;
+  bool has_modules_ = keyspace_.settings().has_modules();  // staging_ brings the source's settings
   Arrival& arrival_ = *keyspace_.migration().arrival;
   Keyspace::Staging staging_{keyspace_};
   std::string failure_ = "got a malformed piece";

@@ -30,6 +30,7 @@ enum class RdbType : uint8_t {
   kZset = 3,
   kHash = 4,
   kZset2 = 5,
+  kModule = 7,  // store/rdb/module_value.h
   kHashZipmap = 9,
   kListZiplist = 10,
   kSetIntset = 11,

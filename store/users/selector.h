@@ -25,10 +25,15 @@ inline constexpr std::string_view kCategories[] = {
     "keyspace", "read",   "write",       "set",       "sortedset",  "list",        "hash",
     "string",   "bitmap", "hyperloglog", "geo",       "stream",     "pubsub",      "admin",
     "fast",     "slow",   "blocking",    "dangerous", "connection", "transaction", "scripting"};
-// Categories of Redis 8 that have no command here. Rules with them are accepted and dropped.
+// Categories of Redis 8. Rules with those that have no command here are accepted and dropped.
 inline constexpr std::string_view kForeignCategory = "@array";
 inline constexpr std::string_view kModuleCategories[] = {
     "@bloom", "@cms", "@cuckoo", "@json", "@search", "@tdigest", "@timeseries", "@topk"};
+// "@json" and its like, which exist once builtin-modules is on. Until then, callers drop them, too.
+[[nodiscard]] bool IsBuiltinModuleCategory(std::string_view name);
+// Removes the rules with kModuleCategories from a rule, a selector, a part of one, or a whole line.
+// If `keeps_builtin`, only those without commands.
+[[nodiscard]] std::string WithoutModuleCategories(std::string rules, bool keeps_builtin = false);
 [[nodiscard]] bool IsInCategory(const CommandRow& row, std::string_view category);
 
 [[nodiscard]] std::string LowerCase(std::string_view text);

@@ -79,6 +79,30 @@ bool IsOneWord(std::string_view text) {
       text, [](char c) { return c == '\0' || c == ' ' || (c >= '\t' && c <= '\r'); });
 }
 
+bool IsBuiltinModuleCategory(std::string_view name) {
+  return std::ranges::any_of(kCommandGroups, [name](const GroupRow& group) {
+    return !group.module.empty() && group.category == name;
+  });
+}
+
+std::string WithoutModuleCategories(std::string rules, bool keeps_builtin) {
+  for (size_t at = rules.starts_with('(') ? 1 : 0; at < rules.size();) {
+    const size_t end = std::min(rules.find_first_of(" \t", at), rules.size());
+    std::string word = LowerCase(rules.substr(at, end - at));
+    if (word.ends_with(')')) word.pop_back();
+    if (word.find_first_of("+-") != 0 ||
+        std::ranges::count(kModuleCategories, word.substr(1)) == 0 ||
+        (keeps_builtin && IsBuiltinModuleCategory(word.substr(1)))) {
+      at = end + 1;
+    } else if (at > 0 && rules[at - 1] == ' ') {
+      rules.erase(--at, word.size() + 1);
+    } else {
+      rules.erase(at, word.size());
+    }
+  }
+  return rules;
+}
+
 std::string_view Selector::Apply(std::string_view rule, const RuleOptions& options) {
   if (!IsOneWord(rule)) return kErrRule;
   const std::string word = LowerCase(rule);
@@ -132,10 +156,12 @@ std::string_view Selector::AddKeys(std::string_view rule) {
 std::string_view Selector::AddCommand(CommandRule rule, const CommandIndex* known) {
   if (rule.name.empty()) return kErrName;
   if (rule.name == kForeignCategory) return {};
+  const bool is_builtin = IsBuiltinModuleCategory(rule.name);
   // These never enter the log.
-  if (known != nullptr && std::ranges::count(kModuleCategories, rule.name) > 0) return {};
+  if (known != nullptr && !is_builtin && std::ranges::count(kModuleCategories, rule.name) > 0)
+    return {};
   if (rule.name.starts_with('@')) {
-    if (std::ranges::count(kCategories, rule.name.substr(1)) == 0) return kErrName;
+    if (!is_builtin && std::ranges::count(kCategories, rule.name.substr(1)) == 0) return kErrName;
   } else if (known != nullptr) {
     const std::string_view fault = FaultOfName(*known, rule.name, rule.allows);
     if (!fault.empty()) return fault;

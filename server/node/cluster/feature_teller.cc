@@ -87,7 +87,11 @@ bool FeatureTeller::HasJustFormed() const {
 }
 
 void FeatureTeller::Tell() {
-  const store::FeatureLevel can = Can();
+  store::FeatureLevel can = Can();
+  // A new cluster gets modules only if its first raise reaches their level.
+  if (around_.machine().feature_level() == store::kFirstFeatureLevel &&
+      around_.config().settings[static_cast<size_t>(store::Setting::kBuiltinModules)] == 0)
+    can = std::min<store::FeatureLevel>(can, store::kModulesLevel - 1);
   around_.member().SetFeatureCan(can);
   const NodeId leader = around_.member().core().leader();
   if (leader != NodeId() && !first_led_at_) first_led_at_ = around_.now().boot_us;

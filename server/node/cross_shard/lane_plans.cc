@@ -234,7 +234,9 @@ LanePlan PlanBySlot(const ShardMapCache& groups, const store::CommandRow& row, s
   std::map<uint16_t, size_t> by_slot;
   std::vector<size_t> part_of;
   const auto step = static_cast<size_t>(row.keys.step);
-  for (size_t i = 1; i + step <= argv.size(); i += step) {
+  // Each part repeats the arguments behind the last key, such as the path of JSON.MGET.
+  const store::Argv shared = argv.last(static_cast<size_t>(-row.keys.last - 1));
+  for (size_t i = 1; i + step <= argv.size() - shared.size(); i += step) {
     const uint16_t slot = store::SlotOf(argv[i]);
     const auto [part, is_new] = by_slot.try_emplace(slot, plan.parts.size());
     if (is_new) plan.parts.push_back({ShardOf(groups, slot), {std::string(argv[0])}});
@@ -242,6 +244,7 @@ LanePlan PlanBySlot(const ShardMapCache& groups, const store::CommandRow& row, s
       plan.parts[part->second].argv.emplace_back(word);
     part_of.push_back(part->second);
   }
+  for (LanePart& part : plan.parts) part.argv.insert(part.argv.end(), shared.begin(), shared.end());
   plan.combine = [&row, part_of = std::move(part_of)](PartReplies replies, resp::Reply& reply) {
     if (ReplyFailure(replies, row.route == store::Route::kWrite, reply)) return;
     const Merge merge = row.merge;

@@ -152,6 +152,17 @@ bool Dispatcher::AwaitsSettings(const Session& session, const store::CommandRow&
          around_.member().core().leader() != NodeId();
 }
 
+// `row` is null if the request is malformed.
+bool Dispatcher::NamesModuleThatIsOff(const Request& request, const store::CommandRow* row) const {
+  if (row == nullptr && request.form == store::kNoOpcode) row = index_.Find(request.argv[0]);
+  return row != nullptr && row->IsOfModule() && !around_.machine().settings().has_modules();
+}
+
+// If not, the command goes its usual way, and the node that runs it decides.
+bool Dispatcher::IsSureOfSettings(const Session& session, const Request& request) const {
+  return !session.authenticated || session.retries.HasFreshUsers(request.sequence);
+}
+
 Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
   if (session.remote.IsForOtherTerm(around_.member().core().term())) {
     session.link->Refuse(session, request.sequence);
@@ -161,7 +172,7 @@ Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
     return sessions_.Stalled(session, Stall::kOrder);
   std::string error;
   resp::Reply reply(&error, request.protocol);
-  const store::CommandRow* const row = RowOf(session, request, reply);
+  const store::CommandRow* row = RowOf(session, request, reply);
   if (session.spare != Spare::kNo && row != nullptr && !AdmitSpare(session, request, *row)) {
     sessions_.Close(session, Closing::kAfterReplies);
     return router_.Refuse(session, request, kTooManyClients);
@@ -172,6 +183,16 @@ Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
     if (around_.member().core().leader() == NodeId())
       sessions_.park_timers().Start(session, request.sequence, {}, around_.now().boot_us);
     return sessions_.Stalled(session, Stall::kSoon);
+  }
+  if (NamesModuleThatIsOff(request, row)) {
+    // This node may not have applied the setting yet, and a client would fall back for good.
+    if (session.authenticated && AskForNewestUsers(session, request.sequence))
+      return sessions_.Stalled(session, Stall::kOrder);
+    if (row == nullptr || IsSureOfSettings(session, request)) {
+      row = nullptr;
+      error.clear();
+      ReplyModulesAreOff(request, reply);
+    }
   }
   if (row != nullptr && audit_.enabled() &&
       !audit_.TryRecordCommand(session, request, *row, IsQueued(session, request, row)))

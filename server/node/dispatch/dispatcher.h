@@ -70,6 +70,9 @@ class Dispatcher {
   [[nodiscard]] bool AwaitsLevel(const Session& session, const Request& request,
                                  const store::CommandRow& row) const;
   [[nodiscard]] bool AwaitsSettings(const Session& session, const store::CommandRow& row) const;
+  [[nodiscard]] bool NamesModuleThatIsOff(const Request& request,
+                                          const store::CommandRow* row) const;
+  [[nodiscard]] bool IsSureOfSettings(const Session& session, const Request& request) const;
   const char* Gate(const Session& session, const store::CommandRow& row, store::Argv argv,
                    uint8_t database) const;
   // Nothing: the request may run, as far as its user is concerned.

@@ -8,14 +8,23 @@
 
 namespace kvorum::server {
 
-// For a command above the feature level. It begins with an older release's error, by which clients
+// For a command that does not exist yet. It begins with an older release's error, by which clients
 // detect a missing command.
-inline void ReplyTooNew(const store::CommandRow& row, const Request& request, resp::Reply& reply) {
+inline void ReplyUnknownBecause(std::string_view why, const Request& request, resp::Reply& reply) {
   std::string line;
   resp::Reply unknown(&line, request.protocol);
   store::ReplyUnknownCommand(request.argv, unknown);
-  reply.Error(line.substr(1, line.find('\r') - 1) + "(it needs feature level " +
-              std::to_string(row.level) + ", and the upgrade is held or unfinished)");
+  reply.Error(line.substr(1, line.find('\r') - 1) + "(" + std::string(why) + ")");
+}
+
+inline void ReplyTooNew(const store::CommandRow& row, const Request& request, resp::Reply& reply) {
+  ReplyUnknownBecause("it needs feature level " + std::to_string(row.level) +
+                          ", and the upgrade is held or unfinished",
+                      request, reply);
+}
+
+inline void ReplyModulesAreOff(const Request& request, resp::Reply& reply) {
+  ReplyUnknownBecause("it needs CONFIG SET builtin-modules yes", request, reply);
 }
 
 }  // namespace kvorum::server

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "disk/files.h"
+#include "server/config/user_files.h"
 #include "store/users/user.h"
 
 namespace kvorum::server {
@@ -38,6 +39,10 @@ EditTracker::EditTracker(Surroundings& around, const store::CommandIndex& comman
       baseline_(Baseline::Of(at_start_,
                              InheritedKeys(around.config(), at_start_, /*after_upgrade=*/false))) {
   if (around.directory() != nullptr) LoadBaseline();
+  if (baseline_.has_module_categories) {
+    UseModuleCategories(around.config());
+    at_start_ = FilesAtStart(around.config());
+  }
   FollowRewrites(at_start_);
   for (const std::string& key : DifferingKeys(baseline_.lines, at_start_.lines))
     pending_[key] = ValueIn(at_start_.lines, key);
@@ -82,6 +87,23 @@ bool EditTracker::IsEditAtUpgrade(const std::string& key) const {
        "put back after a rewrite. If you meant it, use " +
        CommandsFor(key));
   return false;
+}
+
+// A line that gains its categories in this way is no edit. Otherwise it would be applied again, and
+// undo what commands have changed since.
+void EditTracker::FollowModules() {
+  UseModuleCategories(around_.config());
+  baseline_.has_module_categories = true;
+  for (const auto& [name, rules] : around_.config().users) {
+    const std::string key = store::UserKey(name);
+    const std::string plain = store::WithoutModuleCategories(rules);
+    if (ValueIn(baseline_.lines, key) == plain) SetLine(baseline_.lines, key, rules);
+    if (pending_.contains(key) && pending_.at(key) == plain) pending_[key] = rules;
+    if (around_.machine().users().exists() && rules != plain && !IsActive(key, rules))
+      Warn(key +
+           " has no rules for @json or @bloom yet, unlike its line. Add them with ACL SETUSER");
+  }
+  SaveOrWarn();
 }
 
 bool EditTracker::IsNewUser(const std::string& name) const {
@@ -281,6 +303,8 @@ void EditTracker::LogApplied(const std::string& key, const store::LineValue& val
   std::string result = value ? " is set" : " is deleted";
   if (const store::SettingRow* const row = store::FindSetting(key))
     result = " is '" + store::SettingText(*row, SettingValue(*row, value)) + "'";
+  if (key == store::RowOf(store::Setting::kBuiltinModules).name && !IsActive(key, value))
+    return Warn("the edit of " + key + " has no effect: it cannot be turned off again");
   around_.host().Log(Host::Level::kNotice,
                      "applied an edit of this node's configuration: " + key + result);
 }

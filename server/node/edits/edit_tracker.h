@@ -35,6 +35,11 @@ class EditTracker {
   // This line of the running configuration was read again.
   void AddEdit(const std::string& key);
 
+  [[nodiscard]] bool MustFollowModules() const {
+    return !baseline_.has_module_categories && around_.machine().settings().has_modules();
+  }
+  void FollowModules();
+
   // These need a node that has caught up.
   void CompareFirstStart();
   // Ends the edits that the cluster's history has, also those made on the disk since the start.

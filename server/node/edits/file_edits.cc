@@ -48,6 +48,10 @@ uint64_t FileEdits::HistoryFingerprint() const {
 }
 
 void FileEdits::Tend() {
+  if (tracker_.MustFollowModules()) {
+    tracker_.FollowModules();
+    report_due_ |= has_started_;
+  }
   if (has_started_ && !tracker_.has_edits() && !loading_ && !IsReportDue() &&
       followed_ == HistoryFingerprint()) {
     waiting_since_.reset();

@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/commands/modules.h"
+
+#include <algorithm>
+
+#include "server/node/topology/shard_map_cache.h"
+
+namespace kvorum::server {
+
+std::vector<std::string_view> ModuleNames(const Node& node) {
+  std::vector<std::string_view> names;
+  for (const store::GroupRow& group : store::kCommandGroups) {
+    if (!group.module.empty() && node.machine().settings().has_modules())
+      names.push_back(group.module);
+  }
+  return names;
+}
+
+void ReplyModules(const Node& node, resp::Reply& reply) {
+  const std::vector<std::string_view> names = ModuleNames(node);
+  reply.Array(names.size());
+  for (const std::string_view name : names) {
+    reply.Map(4);
+    for (const std::string_view word : {std::string_view("name"), name}) reply.Bulk(word);
+    reply.Bulk("ver");
+    reply.Integer(kModuleVersion);
+    for (const std::string_view word : {"path", "", "args"}) reply.Bulk(word);
+    reply.Array(0);
+  }
+}
+
+bool OtherShardsKnowModules(const Node& node) {
+  const ShardMapCache& shards = node.groups();
+  return std::ranges::all_of(shards.records(), [&shards](const auto& shard) {
+    return shard.first == shards.branch() || shard.second.retired ||
+           shards.LeadershipOf(shard.first).level >= store::kModulesLevel;
+  });
+}
+
+}  // namespace kvorum::server
