@@ -50,6 +50,26 @@ kvorum_library(store
     hashes/hash_value.cc
     hashes/hashes.cc
     hashes/rdb_hash.cc
+    json/arrays.cc
+    json/cbor.cc
+    json/document.cc
+    json/document_changes.cc
+    json/editor.cc
+    json/evaluator.cc
+    json/json_type.cc
+    json/narrow_float.cc
+    json/node.cc
+    json/packed.cc
+    json/parser.cc
+    json/path.cc
+    json/pattern.cc
+    json/printer.cc
+    json/reads.cc
+    json/request.cc
+    json/scalars.cc
+    json/scanner.cc
+    json/sets.cc
+    json/write.cc
     keys/database_commands.cc
     keys/dump.cc
     keys/expiry.cc

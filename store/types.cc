@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "store/command/type_row.h"
 #include "store/hashes/hash_type.h"
+#include "store/json/json_type.h"
 #include "store/lists/list_type.h"
 #include "store/sets/set_type.h"
 #include "store/streams/stream_type.h"
@@ -16,8 +17,8 @@
 namespace kvorum::store {
 namespace {
 
-constexpr const TypeRow* kTypeRows[] = {&kStringType, &kListType, &kSetType,
-                                        &kZsetType,   &kHashType, &kStreamType};
+constexpr const TypeRow* kTypeRows[] = {&kStringType, &kListType,   &kSetType,       &kZsetType,
+                                        &kHashType,   &kStreamType, &json::kJsonType};
 
 // A record has four bits for its type, and one value of them is taken.
 constexpr size_t kLastTypeNumber = 14;

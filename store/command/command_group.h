@@ -31,6 +31,7 @@ enum class Topic : uint8_t {
   kStream,
   kString,
   kTransactions,
+  kJson,
 };
 
 struct GroupRow {
@@ -61,6 +62,7 @@ inline constexpr GroupRow kCommandGroups[] = {
     {Topic::kStream, "stream", "@stream"},
     {Topic::kString, "string", "@string"},
     {Topic::kTransactions, "transactions", "@transaction"},
+    {Topic::kJson, "json", "@json", "ReJSON"},
 };
 
 consteval bool GroupsAreInOrder() {

@@ -175,8 +175,23 @@ enum class Opcode : uint16_t {
   kXcapture = 161,
   kXuncapture = 162,
   kHoldKeys = 163,  // store/entry/hold_keys.h
+  kJsonSet = 164,
+  kJsonMset = 165,
+  kJsonMerge = 166,
+  kJsonDel = 167,
+  kJsonForget = 168,
+  kJsonClear = 169,
+  kJsonNumincrby = 170,
+  kJsonNummultby = 171,
+  kJsonNumpowby = 172,
+  kJsonToggle = 173,
+  kJsonStrappend = 174,
+  kJsonArrappend = 175,
+  kJsonArrinsert = 176,
+  kJsonArrpop = 177,
+  kJsonArrtrim = 178,
 };
 
-inline constexpr uint16_t kOpcodeEnd = 164;  // one past the last
+inline constexpr uint16_t kOpcodeEnd = 179;  // one past the last
 
 }  // namespace kvorum::store

@@ -101,6 +101,7 @@ class RdbReader {
     if (expanded_ > most_expanded_) in_.Fail();
     return in_.ok();
   }
+  [[nodiscard]] uint64_t expansion_left() const { return ok() ? most_expanded_ - expanded_ : 0; }
   [[nodiscard]] uint64_t expanded() const { return expanded_; }
 
   void Fail() { in_.Fail(); }
