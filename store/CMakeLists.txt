@@ -2,6 +2,12 @@ list(APPEND KVORUM_COMMON_NAMES AddPacked CheckFlush Unpack kSubcommands)
 set(KVORUM_HOT_SOURCES "^(keyspace/|command/call|entry/envelope|machine|strings/strings)")
 kvorum_library(store
   SOURCES
+    bloom/bloom_type.cc
+    bloom/filter.cc
+    bloom/foreign_forms.cc
+    bloom/layout.cc
+    bloom/reads.cc
+    bloom/writes.cc
     capture.cc
     capture_commands.cc
     command/call.cc

@@ -5,6 +5,7 @@
 #include <array>
 
 #include "base/check.h"
+#include "store/bloom/bloom_type.h"
 #include "store/command/type_row.h"
 #include "store/hashes/hash_type.h"
 #include "store/json/json_type.h"
@@ -17,8 +18,9 @@
 namespace kvorum::store {
 namespace {
 
-constexpr const TypeRow* kTypeRows[] = {&kStringType, &kListType,   &kSetType,       &kZsetType,
-                                        &kHashType,   &kStreamType, &json::kJsonType};
+constexpr const TypeRow* kTypeRows[] = {&kStringType,     &kListType,        &kSetType,
+                                        &kZsetType,       &kHashType,        &kStreamType,
+                                        &json::kJsonType, &bloom::kBloomType};
 
 // A record has four bits for its type, and one value of them is taken.
 constexpr size_t kLastTypeNumber = 14;

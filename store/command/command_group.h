@@ -32,6 +32,7 @@ enum class Topic : uint8_t {
   kString,
   kTransactions,
   kJson,
+  kBloom,
 };
 
 struct GroupRow {
@@ -63,6 +64,7 @@ inline constexpr GroupRow kCommandGroups[] = {
     {Topic::kString, "string", "@string"},
     {Topic::kTransactions, "transactions", "@transaction"},
     {Topic::kJson, "json", "@json", "ReJSON"},
+    {Topic::kBloom, "bf", "@bloom", "bf"},
 };
 
 consteval bool GroupsAreInOrder() {

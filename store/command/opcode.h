@@ -190,8 +190,13 @@ enum class Opcode : uint16_t {
   kJsonArrinsert = 176,
   kJsonArrpop = 177,
   kJsonArrtrim = 178,
+  kBfReserve = 179,
+  kBfAdd = 180,
+  kBfMadd = 181,
+  kBfInsert = 182,
+  kBfLoadchunk = 183,
 };
 
-inline constexpr uint16_t kOpcodeEnd = 179;  // one past the last
+inline constexpr uint16_t kOpcodeEnd = 184;  // one past the last
 
 }  // namespace kvorum::store

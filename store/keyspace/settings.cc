@@ -2,6 +2,7 @@
 #include "store/keyspace/settings.h"
 
 #include <algorithm>
+#include <bit>
 #include <iterator>
 #include <limits>
 #include <utility>
@@ -135,6 +136,37 @@ constexpr SettingRow kSettings[] = {
      "configuration says no. After an upgrade they stay off until this is set to yes, which is "
      "final.",
      "no yes", kModulesLevel},
+    {Setting::kBfErrorRate,
+     "bf-error-rate",
+     "",
+     SettingKind::kFraction,
+     std::bit_cast<int64_t>(0.01),
+     0,
+     kMostInt64,
+     "The rate of false positives of a Bloom filter that BF.ADD, BF.MADD or BF.INSERT creates.",
+     {},
+     kModulesLevel},
+    {Setting::kBfInitialSize,
+     "bf-initial-size",
+     "",
+     SettingKind::kNumber,
+     100,
+     1,
+     int64_t{1} << 30,
+     "The capacity of the first layer of such a filter, in items.",
+     {},
+     kModulesLevel},
+    {Setting::kBfExpansionFactor,
+     "bf-expansion-factor",
+     "",
+     SettingKind::kNumber,
+     2,
+     0,
+     32'768,
+     "How many times larger each new layer of a Bloom filter is, unless its command says so. 0: a "
+     "filter has only one layer.",
+     {},
+     kModulesLevel},
 };
 
 consteval bool ValidSettings() {
@@ -198,6 +230,13 @@ std::string ParseShare(std::string_view text, int64_t& value) {
   return {};
 }
 
+std::string ParseFraction(std::string_view text, int64_t& value) {
+  const double fraction = resp::ParseDouble(text).value_or(0);
+  if (!(fraction > 0 && fraction < 1)) return "argument must be above 0 and below 1";
+  value = std::bit_cast<int64_t>(fraction);
+  return {};
+}
+
 std::string ParseEvents(std::string_view text, int64_t& value) {
   int64_t bits = 0;
   for (const char letter : text) {
@@ -242,6 +281,7 @@ std::string ParseSetting(const SettingRow& row, std::string_view text, int64_t& 
   if (row.kind == SettingKind::kChoice) return ParseChoice(row, text, value);
   if (row.kind == SettingKind::kChoices) return ParseChoices(row, text, value);
   if (row.kind == SettingKind::kEventClasses) return ParseEvents(text, value);
+  if (row.kind == SettingKind::kFraction) return ParseFraction(text, value);
   const bool memory = row.kind == SettingKind::kMemory;
   if (memory && text.ends_with('%')) return ParseShare(text, value);
   const bool bytes = memory || row.kind == SettingKind::kBytes;
@@ -265,6 +305,10 @@ FeatureLevel LevelOf(const SettingRow& row, int64_t value) {
 std::string SettingText(const SettingRow& row, int64_t value) {
   if (row.kind == SettingKind::kEventClasses) return EventsText(value);
   if (row.kind == SettingKind::kMemory && value < 0) return std::to_string(-value) + "%";
+  if (row.kind == SettingKind::kFraction) {
+    char digits[resp::kDoubleChars];
+    return std::string(resp::FormatDouble(std::bit_cast<double>(value), digits));
+  }
   std::string text;
   if (row.kind == SettingKind::kChoices) {
     ForEachChosen(row, value, [&](std::string_view word) {

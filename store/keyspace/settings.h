@@ -45,6 +45,9 @@ enum class Setting : uint8_t {
   kDisabledCommands,
   kScriptMemoryLimit,
   kBuiltinModules,
+  kBfErrorRate,
+  kBfInitialSize,
+  kBfExpansionFactor,
   kEnd,
 };
 inline constexpr size_t kSettingCount = static_cast<size_t>(Setting::kEnd);
@@ -54,6 +57,7 @@ enum class SettingKind : uint8_t {
   kNumber,
   kBytes,         // accepts "100mb", too
   kMemory,        // the same, or "50%" of a node's memory, which is stored as -50
+  kFraction,      // above 0 and below 1, stored as the bits of a double
   kChoice,        // the number of a word in `choices`
   kChoices,       // "a,b": a bit for each word of `choices`
   kEventClasses,  // "KEA": bits, see EventClass

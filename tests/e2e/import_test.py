@@ -102,14 +102,14 @@ class Files(Journey):
     def test_what_cannot_be_read_is_named_and_nothing_is_served(self):
         key = b"\x00\x01a\x01b"
         for name, data, why in (
-                ("a.aof", resp("SET a b", "JSON.SET doc . 1"), "a.aof, byte 27: JSON.SET 'doc': unknown command"),
+                ("a.aof", resp("SET a b", "TS.ADD heat 1 1"), "a.aof, byte 27: TS.ADD 'heat': unknown command"),
                 ("a.aof", resp("SET a b", "REPLICAOF NO ONE"), "unknown command"),
                 ("a.aof", resp("SET a b", "FT.DROPINDEX i DD"), "unknown command"),
                 ("a.aof", resp("SET a b", "SELECT 16"), "database 16"),
                 ("a.rdb", b"REDIS0014" + key + b"\x1c\x03arr", "byte 14: the key 'arr' is an array"),
                 ("a.rdb", b"REDIS0015" + key + b"\xf2\x01", "byte 14: the data has hash templates"),
                 ("a.rdb", b"REDIS0015" + key + b"\x1d\x01h", "the key 'h' is a compact hash"),
-                ("a.rdb", b"REDIS0009" + key + b"\x07\x01j\x81\x45\xe2\x52\x38\xdf\x91\x2c\x03", "type ReJSON-RL"),
+                ("a.rdb", b"REDIS0009" + key + b"\x07\x01j\x81\x4d\x20\xc1\xf9\x36\x0f\x10\x06", "type TSDB-TYPE"),
                 ("a.rdb", b"REDIS0009" + key + b"\xff12345678", "checksum"),
                 ("a.rdb", b"REDIS0009" + key + b"\x10\x01h\x03bad\xff" + bytes(8), "'h': ERR Bad data format"),
                 ("a.rdb", b"REDIS0009" + key + b"\x00\x81" + b"\xff" * 8, "more than 512 MiB"),

@@ -38,6 +38,12 @@ WRITES = {
         f"{LIST};LPOP q;RPOP q;LMPOP 1 q LEFT", f"{LIST};BLPOP q 1;BRPOP q 1;BLMPOP 1 1 q LEFT",
         f"{LIST};RPOPLPUSH q q;BRPOPLPUSH q q 1;LMOVE q q LEFT RIGHT;BLMOVE q q LEFT RIGHT 1",
         f"{LIST};SORT q ALPHA STORE q"),
+    "JSON": (
+        "JSON.SET q $ [2];JSON.NUMINCRBY q $[0] 1;JSON.NUMMULTBY q $[0] 2;JSON.NUMPOWBY q $[0] 2;JSON.CLEAR q",
+        "JSON.MSET q $ [true];JSON.TOGGLE q $[0];JSON.MERGE q $[0] 1;JSON.DEL q $[0];JSON.FORGET q",
+        "JSON.SET q $ [];JSON.ARRAPPEND q $ 1 2;JSON.ARRINSERT q $ 0 3;JSON.ARRPOP q;JSON.ARRTRIM q $ 0 0",
+        """JSON.SET q $ '"a"';JSON.STRAPPEND q $ '"b"'"""),
+    "Bloom filter": ("BF.RESERVE q 0.1 9;BF.ADD q a;BF.MADD q b;BF.INSERT q ITEMS c",),
     "sorted set": (
         f"{SORTED};ZINCRBY q 1 a;ZREM q a", f"{SORTED};ZPOPMIN q;ZPOPMAX q;ZMPOP 1 q MIN",
         f"{SORTED};BZPOPMIN q 1;BZPOPMAX q 1;BZMPOP 1 1 q MIN",
@@ -49,4 +55,4 @@ WRITES = {
 
 # These replace whole values or databases, which may bring the waiters anything, or they change no key.
 NOT_DRAWN = {"FLUSHALL", "FLUSHDB", "SWAPDB", "MIGRATE", "RESTORE", "RESTORE-ASKING", "XCAPTURE", "XUNCAPTURE",
-             "FUNCTION DELETE", "FUNCTION FLUSH", "FUNCTION LOAD", "FUNCTION RESTORE"}
+             "BF.LOADCHUNK", "FUNCTION DELETE", "FUNCTION FLUSH", "FUNCTION LOAD", "FUNCTION RESTORE"}

@@ -58,7 +58,9 @@ class Rights(unittest.TestCase):
                  for line in file.read_text().splitlines() if line[:1].isupper()] + MORE
         lines = [line for line in lines
                  if redis("COMMAND", "INFO", line.split()[0]) != [None] and not line.startswith(STRICTER_HERE)]
-        names = [line.split()[0] for line in lines], ["@" + name.decode() for name in admins[1]("ACL", "CAT")]
+        # The other server has no modules.
+        categories = ["@" + name.decode() for name in admins[1]("ACL", "CAT") if name not in (b"json", b"bloom")]
+        names = [line.split()[0] for line in lines], categories
         chance = random.Random(1)
         different, refused = {}, 0
         for _ in range(100):

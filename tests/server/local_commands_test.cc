@@ -163,12 +163,10 @@ TEST_F(LocalCommands, InfoSaysWhatHappensNow) {
 TEST_F(LocalCommands, EverythingThatConfigGetGivesCanBeSet) {
   for (const Directive& directive : Directives()) {
     if (!directive.runtime) continue;
-    const std::string value = directive.get(node_.node().config());
-    std::string request = "*4\r\n$6\r\nCONFIG\r\n$3\r\nSET\r\n";
-    for (const std::string& word : {std::string(directive.name), value}) {
-      request += "$" + std::to_string(word.size()) + "\r\n" + word + "\r\n";
-    }
-    EXPECT_EQ(node_.Send(client_, request), "+OK\r\n") << directive.name << " " << value;
+    const std::string pair = Send("CONFIG GET " + std::string(directive.name));
+    ASSERT_TRUE(pair.starts_with("*2\r\n")) << directive.name;
+    const std::string request = "*4\r\n$6\r\nCONFIG\r\n$3\r\nSET" + pair.substr(2);
+    EXPECT_EQ(node_.Send(client_, request), "+OK\r\n") << pair;
   }
 }
 

@@ -35,7 +35,7 @@ def of_node(*layers: str) -> tuple[tuple[str, ...], tuple[str, ...]]:
     return below + tuple(f"server/node/{name}" for name in layers), ()
 
 
-TYPE_FOLDERS = ("strings", "lists", "hashes", "sets", "zsets", "streams", "json")
+TYPE_FOLDERS = ("strings", "lists", "hashes", "sets", "zsets", "streams", "json", "bloom")
 NODE_LAYERS = ("dispatch", "edits", "cross_shard", "forward", "execute", "redis_sync", "backup", "acl", "push",
                "audit", "migration", "capacity", "cluster", "session", "topology", "context")
 ARROWS = {
