@@ -95,6 +95,22 @@ TEST_F(Scheduling, AfterATimeoutFreshRequestsGoFirst) {
   EXPECT_EQ(&queue.TakeNext(), &accounts_[1]);
 }
 
+// A follower's client may time out just after its request has reached the leader.
+TEST_F(Scheduling, OneShortWaitDoesNotMakeFreshRequestsLate) {
+  FairQueue queue(Resource::kLog, *this);
+  queue.Join(accounts_[0], kQuantumNs, false);
+  now_ += 900'000;
+  queue.Join(accounts_[1], kQuantumNs, false);
+  queue.Join(accounts_[2], kQuantumNs, false);
+  now_ += 100'000;
+  for (Account* const gone : {accounts_.data(), &accounts_[1]}) {
+    queue.NoteGivenUp(*gone);
+    queue.Leave(*gone);
+  }
+  queue.Join(accounts_[3], kQuantumNs, false);
+  EXPECT_EQ(&queue.TakeNext(), &accounts_[2]);
+}
+
 TEST_F(Scheduling, AfterADroppedPipelineTheShortestGoesFirst) {
   FairQueue queue(Resource::kLog, *this);
   for (size_t i = 0; i < 3; ++i) {

@@ -83,7 +83,8 @@ void FairQueue::NoteGivenUp(Account& account) {
   const Micros now = facts_.Time();
   const FairPlace& place = PlaceOf(account);
   if (!place.waits() || now - place.since < kLeastTimeoutUs) return;
-  patience_ = now - place.since;
+  // A request may have spent most of its client's timeout elsewhere, as at a follower.
+  patience_ = std::max(now - place.since, patience_ - patience_ / kPatienceDecay);
   late_budget_ = std::min(late_budget_ + kLatePerTimeout, size_);
 }
 

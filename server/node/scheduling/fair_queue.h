@@ -58,7 +58,7 @@ class FairQueue {
   size_t size_ = 0;
   Nanos virtual_time_ = 0;
   uint64_t last_ticket_ = 0;
-  Micros patience_ = 0;       // the wait of the last client that gave up
+  Micros patience_ = 0;       // the longest recent wait of a client that gave up
   size_t late_budget_ = 0;    // so many more sessions may be set aside
   Nanos shortest_first_ = 0;  // for so much more service
   uint32_t picks_ = 0;

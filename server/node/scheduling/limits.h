@@ -48,6 +48,8 @@ static_assert(kLightNs < kShortTurnNs && kShortTurnNs < kLongTurnNs && kLightNs 
 inline constexpr Nanos kMostDebtNs = 100'000'000;
 // A client that closes sooner has not timed out.
 inline constexpr Micros kLeastTimeoutUs = 20'000;
+// The estimate of the clients' timeout falls by at most one such part for each that times out.
+inline constexpr Micros kPatienceDecay = 16;
 // For each client that has timed out, so many that wait as long are set aside. They keep one part
 // in kLateStride of a band's share, so that a patient client does not starve.
 inline constexpr size_t kLatePerTimeout = 4;
