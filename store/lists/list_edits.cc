@@ -51,7 +51,7 @@ void Linsert(Call& call) {
   if (!list) return call.reply.Integer(0);
   size_t rank = 0;
   auto at = list->Begin();
-  for (; !at.AtEnd() && *at != pivot; at.Next()) ++rank;
+  for (; !at.AtEnd() && !SameName(*at, pivot); at.Next()) ++rank;
   call.Charge(SearchPrice(*list, rank, pivot));
   if (at.AtEnd()) return call.reply.Integer(-1);
   list->Insert(behind ? rank + 1 : rank, call.Arg(4));
@@ -64,7 +64,7 @@ size_t RemoveFromLeft(const Call& call, ListValue& list, std::string_view elemen
   size_t removed = 0;
   size_t rank = list.RankOf(element);
   for (auto at = list.At(rank); !at.AtEnd() && removed < most;) {
-    if (*at != element) {
+    if (!SameName(*at, element)) {
       at.Next();
       ++rank;
       continue;
@@ -83,7 +83,7 @@ size_t RemoveFromRight(const Call& call, ListValue& list, std::string_view eleme
   for (auto at = list.At(rank); rank > 0 && removed < most;) {
     at.Previous();
     --rank;
-    if (*at != element) continue;
+    if (!SameName(*at, element)) continue;
     list.Erase(at);
     ++removed;
     at = list.At(rank);
@@ -166,7 +166,7 @@ void EffectsOfLrem(const Call& call, KeyEffects& effects) {
   const auto* const list = call.FindAs<ListValue>(call.Arg(1));
   if (list == nullptr) return;
   auto at = list->Begin();
-  while (list->size() <= kMostMarked && !at.AtEnd() && *at != call.Arg(3)) at.Next();
+  while (list->size() <= kMostMarked && !at.AtEnd() && !SameName(*at, call.Arg(3))) at.Next();
   if (!at.AtEnd()) removal.spared = 0;
 }
 

@@ -108,7 +108,7 @@ std::vector<size_t> Positions(const Call& call, const ListValue& list, std::stri
   size_t i = 0;
   for (; i < left && found.size() < most; ++i) {
     if (backwards) at.Previous();
-    if (*at == element) {
+    if (SameName(*at, element)) {
       if (to_skip > 0) {
         --to_skip;
       } else {
