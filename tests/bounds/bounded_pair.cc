@@ -34,7 +34,13 @@ constexpr ValueKind kKinds[] = {{"number", 0},
                                 {"wide-hash", kStringBytes},
                                 {"short-stream", 0},
                                 {"stream", 0},
-                                {"wide-stream", kLargeBytes}};
+                                {"wide-stream", kLargeBytes},
+                                {"short-json", 0},
+                                {"json", 0},
+                                {"wide-json", kLargeBytes},
+                                {"short-filter", 0},
+                                {"filter", 0}};
+constexpr size_t kModuleKinds = 5;
 
 // "short" fits the limits, "wide" has few large elements, and the others many small ones. The first
 // element is "1". Half of a stream's entries are pending. All members of sorted sets are positions.
@@ -54,11 +60,16 @@ for _, size in ipairs({{'short-', 300, ''}, {'', 60000, ''}, {'wide-', 48, large
     call('HSET', prefix .. 'hash', i, element)
     call('XADD', prefix .. 'stream', i .. '-1', 'field', element)
   end
+  local values = {}
+  for i = 1, count do values[i] = i % 2 == 0 and i .. size[3] or i end
+  call('JSON.SET', prefix .. 'json', '$', cjson.encode({a = values, t = true}))
   call('HEXPIRE', prefix .. 'hash', 1000, 'FIELDS', 1, 2)
   call('XGROUP', 'CREATE', prefix .. 'stream', 'name', 0)
   call('XREADGROUP', 'GROUP', 'name', 'name', 'COUNT', count / 2, 'STREAMS', prefix .. 'stream', '>')
 end
 call('HSET', 'wide-hash', 1, call('GET', 'string'))
+call('BF.ADD', 'short-filter', 0)
+call('BF.INSERT', 'filter', 'CAPACITY', 2e6, 'ITEMS', 0)
 call('SELECT', 0)
 for i = 1, 3000 do call('SET', 'key:' .. i, i) end
 )";
@@ -100,7 +111,11 @@ std::unique_ptr<Machine> NewMachine(uint64_t hash_seed) {
 
 }  // namespace
 
-std::span<const ValueKind> BoundedPair::Kinds() { return kKinds; }
+std::span<const ValueKind> BoundedPair::Kinds(const CommandRow& row) {
+  if (!row.TakesKeys()) return std::span(kKinds).first(1);
+  return row.IsOfModule() ? std::span(kKinds).last(kModuleKinds)
+                          : std::span(kKinds).first(std::size(kKinds) - kModuleKinds);
+}
 
 BoundedPair::BoundedPair() : first_(NewMachine(1)) {
   first_->Apply(Index(1), EncodeFeatureRaise(kFeatureLevel, now_), nullptr);

@@ -33,7 +33,8 @@ class BoundedPair {
 
   BoundedPair();
 
-  static std::span<const ValueKind> Kinds();
+  // Those to try with a command.
+  static std::span<const ValueKind> Kinds(const CommandRow& row);
   // Gives the keys this kind of value again.
   void Reset(const ValueKind& kind);
   // These two have no limits.

@@ -8,6 +8,7 @@
 
 #include "base/coding.h"
 #include "resp/format.h"
+#include "store/command/index.h"
 #include "store/command/syntax.h"
 #include "store/keyspace/script_cache.h"
 #include "store/rdb/listpack.h"
@@ -24,6 +25,9 @@ constexpr std::string_view kCount = "(count)";
 
 // Calls that the syntax does not lead to. "$name" is a payload: see Payload.
 constexpr std::string_view kExamples[] = {
+    "bf.insert {t}new CAPACITY 1 EXPANSION 1 ITEMS a b",
+    "bf.loadchunk {t}a 2 x",
+    "bf.reserve {t}new 0.01 1",
     "bitop OR {t}new {t}a {t}b",
     "bitop XOR {t}a {t}a {t}b",
     "copy {t}a {t}new",
@@ -36,6 +40,24 @@ constexpr std::string_view kExamples[] = {
     "geosearchstore {t}new {t}a FROMMEMBER 1 BYRADIUS 9 km COUNT 900",
     "hexpire {t}a 1 FIELDS 2 1 2",
     "hpersist {t}a FIELDS 1 2",
+    "json.arrappend {t}a ..* 1",
+    "json.arrindex {t}a .a 0",
+    "json.clear {t}a .a[*]",
+    "json.del {t}a .a[::2]",
+    "json.get {t}a ..*",
+    "json.get {t}a .a[?match(@,'.*2x*')]",
+    "json.merge {t}a . {\"a\":null}",
+    "json.mset {t}new . 1 {t}a .a[*] 1",
+    "json.numincrby {t}a .a[*] 1",
+    "json.nummultby {t}a .a[0] 1",
+    "json.numpowby {t}a .a[0] 1",
+    "json.objkeys {t}a",
+    "json.objlen {t}a",
+    "json.set {t}a .a[*] "
+    "[1,2,3,4,5,6,7,8,9,10,11,12,13,14,15,16,17,18,19,20,21,22,23,24,25,26,27,28,29,30]",
+    "json.strappend {t}a .a[*] \"x\"",
+    "json.strlen {t}a .a[1]",
+    "json.toggle {t}a .t",
     "keys *?:*",
     "keys key:1?",
     "lmove {t}a {t}new RIGHT LEFT",
@@ -95,6 +117,7 @@ constexpr Named kNamed[] = {
     {" encoding ", "u8"},
     {" script ", "return 1"},
     {" type ", "string"},
+    {" path ", "$.a"},
     {" cursor min-idle-time ", "0"},
     {" radius width height ", "900"},
 };

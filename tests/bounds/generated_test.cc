@@ -147,8 +147,7 @@ class GeneratedBounds : public testing::Test {
   static Totals CheckRow(const CommandRow& row) {
     const std::vector<Words> calls = CallsOf(row);
     Totals totals;
-    for (const ValueKind& kind :
-         BoundedPair::Kinds().first(row.TakesKeys() ? BoundedPair::Kinds().size() : 1)) {
+    for (const ValueKind& kind : BoundedPair::Kinds(row)) {
       pair().Reset(kind);
       for (const Words& words : calls) Check(row, words, kind, totals);
     }
@@ -194,6 +193,13 @@ constexpr Corner kCorners[] = {
     {"xtrim-huge-nodes", "for i = 1, 2000 do call('XADD', k, '*', 1, 1) end",
      "'XTRIM', k, 'MAXLEN', '~', 1"},
     {"pfadd-padded", "call('PFADD', k, 1) call('SETRANGE', k, 2^21, 'x')", "'PFADD', k, 2"},
+    {"dump-json", "call('SELECT', 9) call('COPY', 'json', k, 'DB', 0)", "'DUMP', k"},
+    {"restore-json",
+     "call('JSON.SET', k, '$', '[' .. string.rep('[],', 9000) .. '1]') call('SET', k, call('DUMP', "
+     "k))",
+     "'RESTORE', k, 0, call('GET', k), 'REPLACE'"},
+    {"bf-next-layer", "call('BF.INSERT', k, 'CAPACITY', 1, 'EXPANSION', 1e6, 'ITEMS', 1)",
+     "'BF.ADD', k, 2"},
     {"randomkey-all-expired", "call('FLUSHDB') for i = 1, 20000 do call('PSETEX', i, 1, 1) end",
      "'RANDOMKEY'"},
 };

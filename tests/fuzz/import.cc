@@ -19,6 +19,7 @@ class IntoMachine final : public server::PieceSink {
     Apply(writer_.Finish(kNow, 1));
   }
 
+  [[nodiscard]] bool has_modules() const override { return true; }
   void Put(store::ImportPiece piece) override {
     piece.AddTo(writer_, machine_.import().run, machine_.import().pieces);
     Apply(writer_.Finish(kNow, 1));

@@ -63,6 +63,10 @@ kvorum_test(store_test
     syntax_test.cc
     zset_value_test.cc
     migration_test.cc
+    json_model_test.cc
+    modules_test.cc
+    stored_bytes_test.cc
+    types_test.cc
   LINK
     kvorum_store_fixture
     ${cjson_library})
