@@ -1,0 +1,157 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""JSON and Bloom filters on real nodes: with the server's other features, on two shards, and through an upgrade.
+
+Usage: modules_test.py <kvorum-server> [unittest arguments]"""
+import json
+import os
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+from kvorum_cluster import LEVEL, Cluster, ReplyError, wait_until
+from kvorum_groups import Groups
+from released_programs import released_program
+from upgrade_test import Mixed
+
+SERVER = os.path.abspath(sys.argv.pop(1))
+LARGE = json.dumps({"items": [{"id": n, "text": f"text {n}" * 9} for n in range(20_000)]}, separators=(",", ":"))
+ITEMS = [f"item{n}" for n in range(3000)]
+
+
+class ModulesTest(unittest.TestCase):
+    def connect(self, cluster, number=None):
+        return self.enterContext(cluster.client(number or cluster.wait_for_leader(), proxy=True, timeout=60))
+
+    def refused(self, text, client, *command):
+        with self.assertRaisesRegex(ReplyError, text):
+            client(*command)
+
+    def fill(self, client):
+        client("JSON.SET", "a", "$", LARGE)
+        client("JSON.SET", "b", "$", '{"n":1}')
+        client("BF.INSERT", "{a}filter", "CAPACITY", 2_000_000, "ITEMS", *ITEMS)
+        client("EXPIRE", "a", 1000)
+
+    def check(self, client):
+        self.assertTrue(client("JSON.GET", "a").decode() == LARGE)
+        self.assertEqual(client("JSON.GET", "b"), b'{"n":1}')
+        self.assertEqual(client("BF.MEXISTS", "{a}filter", *ITEMS, "other"), [1] * len(ITEMS) + [0])
+        self.assertGreater(client("TTL", "a"), 700)
+
+
+class NewCluster(ModulesTest):
+    def test_changes_survive_the_leader_and_reach_watchers_and_caches(self):
+        cluster = self.enterContext(Cluster(SERVER))
+        follower = cluster.wait_for_follower()
+        client, other, cache = (self.connect(cluster, follower) for _ in range(3))
+        self.fill(client)
+        self.assertEqual([module[1] for module in client("MODULE", "LIST")], [b"ReJSON", b"bf"])
+        self.assertIn(b"module:name=ReJSON,ver=80000", client("INFO"))
+        self.refused("cannot be turned off", client, "CONFIG", "SET", "builtin-modules", "no")
+        cache.pipeline([("HELLO", 3), ("CLIENT", "TRACKING", "ON"), ("JSON.GET", "b")])
+        for key, write in (("b", ("JSON.NUMMULTBY", "b", "$.n", 1)), ("f", ("BF.ADD", "f", "x")),
+                           ("f", ("BF.ADD", "f", "y"))):
+            client.pipeline([("WATCH", key), ("MULTI",), ("JSON.DEL", "b")])
+            other(*write)
+            self.assertIsNone(client("EXEC"))
+        self.assertEqual(cache.read(), [b"invalidate", [b"b"]])
+        cluster.kill(cluster.wait_for_leader())
+        self.check(self.connect(cluster))
+
+    def test_a_configuration_can_keep_them_off(self):
+        cluster = self.enterContext(Mixed(SERVER, "--builtin-modules", "no", nodes=1))
+        cluster.start_all()
+        cluster.wait_for_level(LEVEL)
+        self.refused("^ERR unknown command 'JSON.GET'.*builtin-modules", self.connect(cluster), "JSON.GET", "k")
+
+    def test_the_first_users_have_their_categories(self):
+        file = Path(self.enterContext(tempfile.TemporaryDirectory()), "users.acl")
+        file.write_text("user app on >secret ~* +@all -@json\n")
+        cluster = self.enterContext(Cluster(SERVER, nodes=1, options=("--aclfile", str(file))))
+        client = self.connect(cluster)
+        self.assertIn(b"json.set", client("ACL", "CAT", "json"))
+        client("AUTH", "app", "secret")
+        self.assertEqual(client("BF.ADD", "f", "x"), 1)
+        self.refused("^NOPERM", client, "JSON.GET", "k")
+
+    def test_backups_and_exports_bring_them_back(self):
+        folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        cluster = self.enterContext(Cluster(SERVER, nodes=1))
+        client = self.connect(cluster)
+        self.fill(client)
+        address = f"127.0.0.1:{cluster.nodes[1].port}"
+
+        def tool(*words):
+            subprocess.run([Path(SERVER).with_name("kvorum-tool"), *words], check=True, capture_output=True)
+        tool("backup", address, folder / "backup")
+        tool("export", folder / "backup", folder / "dump.rdb")
+        for source in ("backup", "dump.rdb"):
+            client("FLUSHALL")
+            tool("restore", folder / source, "--to", address)
+            self.check(client)
+        importer = self.connect(self.enterContext(Cluster(SERVER, nodes=1, options=("--import", folder / "dump.rdb"))))
+        wait_until(lambda: importer("DBSIZE") == 3, "the import")
+        self.check(importer)
+
+    def test_two_shards_divide_commands_and_move_the_keys(self):
+        cluster = self.enterContext(Groups(SERVER, first=2, size=1, options=("--proxy-split-commands", "yes")))
+        near, far = cluster.settle(2)
+        client = self.connect(cluster, near)
+        client("JSON.MSET", "a", "$", '{"n":2}', "b", "$", '{"n":3}')
+        self.assertEqual(client("JSON.MGET", "a", "none", "b", "$.n"), [b"[2]", None, b"[3]"])
+        self.fill(client)
+        cluster.begin_migration(far, near, 15000, 16000)
+        self.assertEqual(cluster.await_job(far)["state"], "success")
+        self.check(self.enterContext(cluster.client(near)))
+
+
+class Upgrade(ModulesTest):
+    def seen(self, client):
+        """What tells a client whether there are modules."""
+        def without_hint(reply):
+            return str(reply).split("(it needs")[0].strip() if isinstance(reply, ReplyError) else reply
+        replies = client.pipeline([
+            ("JSON.SET", "k", "$", 1), ("JSON.GET",), ("JSON.DEBUG", "X"), ("BF.EXISTS", "k", "x"), ("MULTI",),
+            ("BF.ADD", "k", "x"), ("EXEC",), ("EVAL", "return redis.pcall('JSON.GET', 'k')", 0), ("MODULE", "LIST"),
+            ("INFO", "modules"), ("COMMAND", "INFO", "json.set"), ("COMMAND", "COUNT"), ("ACL", "CAT"),
+            ("COMMAND", "LIST", "FILTERBY", "PATTERN", "*.*"), ("ACL", "SETUSER", "made", "+@all", "-@json"),
+            ("ACL", "LIST")])
+        return [*map(without_hint, replies), client("HELLO")[-1]]
+
+    def test_nothing_changes_until_the_setting_is_on(self):
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        file = Path(folder, "users.acl")
+        file.write_text("user app on >first ~* +@all -@json\n")
+        options = ("--aclfile", str(file))
+        cluster = self.enterContext(Mixed(released_program("c117069", "kvorum-server", folder), *options))
+        cluster.start_all()
+        cluster.wait_for_level(12)
+        self.connect(cluster)("ACL", "SETUSER", "app", "<first", ">second")
+        before = self.seen(self.connect(cluster))
+        for number in cluster.nodes:
+            cluster.run(number, SERVER, *options)
+            self.assertEqual(self.seen(self.connect(cluster, number)), before)
+            if number == 1:
+                self.refused("0.8.0|syntax", self.connect(cluster, 1), "CONFIG", "SET", "builtin-modules", "yes")
+        cluster.wait_for_level(LEVEL)
+        for number in cluster.nodes:
+            self.assertEqual(self.seen(self.connect(cluster, number)), before)
+
+        self.connect(cluster)("CONFIG", "SET", "builtin-modules", "yes")
+        for number in cluster.nodes:
+            self.assertEqual(self.connect(cluster, number)("JSON.SET", "k", "$", 1), "OK")
+            cluster.wait_for_log(number, "user app has no rules for @json")
+            cluster.run(number, SERVER, *options)
+        cluster.finish_starts()
+        self.refused("^WRONGPASS", self.connect(cluster), "AUTH", "app", "first")
+
+        file.write_text("user app on >second ~* +@all -@json -@bloom\n")
+        cluster.run(1, SERVER, *options)
+        wait_until(lambda: b"+@all -@json -@bloom" in self.connect(cluster)("ACL", "GETUSER", "app"), "the edit")
+
+
+if __name__ == "__main__":
+    unittest.main()
