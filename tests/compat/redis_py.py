@@ -84,6 +84,14 @@ pipeline = client.pipeline(transaction=False) if mode != "cluster" else client.p
 for _ in range(100):
     pipeline.incr("compat:n")
 check(pipeline.execute()[99] == 100, "pipeline")
+documents, filters = client.json(), client.bf()
+client.delete("compat:filter")
+check(documents.set("compat:doc", "$", {"n": 1, "tags": ["a\0"]}), "JSON.SET")
+check(documents.numincrby("compat:doc", "$.n", 1.5) == [2.5], "JSON.NUMINCRBY")
+check(documents.arrappend("compat:doc", ".tags", "é") == 2, "JSON.ARRAPPEND")
+check(documents.get("compat:doc") == {"n": 2.5, "tags": ["a\0", "é"]}, "JSON.GET")
+check(filters.create("compat:filter", 0.01, 50) and filters.madd("compat:filter", "a", "a") == [1, 0], "BF.MADD")
+check(filters.exists("compat:filter", "a") and filters.info("compat:filter").capacity == 50, "BF.INFO")
 for work in (pop, listen):
     threading.Thread(target=work, daemon=True).start()
 print("READY", flush=True)

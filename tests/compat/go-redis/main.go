@@ -74,6 +74,17 @@ func transact(ctx context.Context, client redis.UniversalClient) error {
 	return err
 }
 
+func useModules(ctx context.Context, client redis.UniversalClient) {
+	client.Del(ctx, "compat:filter")
+	check(client.JSONSet(ctx, "compat:doc", "$", `{"n":1,"tags":["a"]}`).Val() == "OK", "JSON.SET")
+	check(client.JSONNumIncrBy(ctx, "compat:doc", "$.n", 1.5).Val() == "[2.5]", "JSON.NUMINCRBY")
+	check(fmt.Sprint(client.JSONArrAppend(ctx, "compat:doc", "$.tags", `"b"`).Val()) == "[2]", "JSON.ARRAPPEND")
+	check(client.JSONGet(ctx, "compat:doc").Val() == `{"n":2.5,"tags":["a","b"]}`, "JSON.GET")
+	check(client.BFReserve(ctx, "compat:filter", 0.01, 50).Err() == nil, "BF.RESERVE")
+	check(fmt.Sprint(client.BFMAdd(ctx, "compat:filter", "a", "a").Val()) == "[true false]", "BF.MADD")
+	check(client.BFInfo(ctx, "compat:filter").Val().Capacity == 50, "BF.INFO")
+}
+
 func main() {
 	ctx := context.Background()
 	client := connect()
@@ -87,6 +98,7 @@ func main() {
 	}
 	_, err := pipeline.Exec(ctx)
 	check(err == nil && last.Val() == 100, "pipeline")
+	useModules(ctx, client)
 	popped := make(chan bool, 1)
 	go pop(ctx, popped)
 	news := connect().Subscribe(ctx, "compat:news").Channel()

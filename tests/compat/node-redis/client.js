@@ -25,6 +25,14 @@ await client.del("compat:n");
 // This library pipelines all commands of one tick.
 const replies = await Promise.all(Array.from({ length: 100 }, () => client.incr("compat:n")));
 check(replies[99] === 100, "pipeline");
+await client.del("compat:filter");
+check((await client.json.set("compat:doc", "$", { n: 1, tags: ["a"] })) === "OK", "JSON.SET");
+check((await client.json.numIncrBy("compat:doc", "$.n", 1.5))[0] === 2.5, "JSON.NUMINCRBY");
+await client.json.merge("compat:doc", "$", { tags: null, name: "é" });
+check(JSON.stringify(await client.json.get("compat:doc")) === '{"n":2.5,"name":"é"}', "JSON.GET");
+await client.bf.reserve("compat:filter", 0.01, 50);
+check(String(await client.bf.mAdd("compat:filter", ["a", "a"])) === "true,false", "BF.MADD");
+check((await client.bf.info("compat:filter")).capacity === 50, "BF.INFO");
 
 const within = (promise, ms) =>
   Promise.race([promise, new Promise((_, reject) => setTimeout(() => reject(new Error("slow")), ms))]);

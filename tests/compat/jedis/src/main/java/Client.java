@@ -20,6 +20,7 @@ import redis.clients.jedis.AbstractTransaction;
 import redis.clients.jedis.Response;
 import redis.clients.jedis.UnifiedJedis;
 import redis.clients.jedis.exceptions.JedisException;
+import redis.clients.jedis.json.Path2;
 
 public class Client {
   static void check(boolean condition, String what) {
@@ -83,6 +84,17 @@ public class Client {
     }
   }
 
+  static void useModules(UnifiedJedis client) {
+    client.del("compat:filter");
+    check(client.jsonSet("compat:doc", Path2.ROOT_PATH, "{\"n\":1,\"tags\":[\"a\"]}").equals("OK"), "JSON.SET");
+    check(client.jsonNumIncrBy("compat:doc", Path2.of("n"), 1.5).toString().equals("[2.5]"), "JSON.NUMINCRBY");
+    check(client.jsonArrLen("compat:doc", Path2.of("tags")).equals(List.of(1L)), "JSON.ARRLEN");
+    check(client.jsonGet("compat:doc", Path2.of("tags")).toString().equals("[[\"a\"]]"), "JSON.GET");
+    check(client.bfReserve("compat:filter", 0.01, 50).equals("OK"), "BF.RESERVE");
+    check(client.bfMAdd("compat:filter", "a", "a").equals(List.of(true, false)), "BF.MADD");
+    check(client.bfInfo("compat:filter").get("Capacity").equals(50L), "BF.INFO");
+  }
+
   public static void main(String[] arguments) throws Exception {
     HostAndPort node = new HostAndPort("127.0.0.1", Integer.parseInt(arguments[1]));
     if (arguments.length > 2) useTls(arguments[2]);
@@ -97,6 +109,7 @@ public class Client {
       pipeline.sync();
     }
     check(last.get() == 100, "pipeline");
+    useModules(client);
     CountDownLatch popped = new CountDownLatch(1);
     CountDownLatch heard = new CountDownLatch(1);
     patiently(() -> {
