@@ -35,6 +35,7 @@ SCRIPTS = {
         return {redis.call('EXPIRE', KEYS[1], 10), cjson.encode(cjson.decode('{"a": [1, "b"]}'))}""",
 }
 WORDS = {"v": VALUE * 2, "fragment": "f" * 1000, "page": "p" * 30_000, "many": " ".join(MANY),
+         "document": '{"items":[' + ",".join(['{"id":100,"name":"someone","at":[52.5,13.25],"ok":true}'] * 40) + "]}",
          **{script: hashlib.sha1(text.encode()).hexdigest() for script, text in SCRIPTS.items()}}
 # In the notation of command_rows.py, with WORDS.
 ROWS = (
@@ -55,6 +56,9 @@ ROWS = (
     "ZADD soon {i} {m}; ZREM soon {m}; ZADD soon {i} {m}; ZPOPMIN soon",
     "XADD events MAXLEN ~ 1000 * name {m}; XREADGROUP GROUP workers one STREAMS events >; XACK events workers 1-1",
     "SETBIT seen {i} 1; GETBIT seen {i}", "PUBLISH news {v}",
+    'JSON.SET doc:{i} $ {{"id":{i},"text":"{v}","score":4.25,"tags":["a",null]}}; JSON.GET doc:{i}',
+    "JSON.SET doc:{few} $ {document}; JSON.GET doc:{few} $; JSON.NUMINCRBY doc:{few} $.items[7].id 1",
+    "BF.ADD filter:{few} {m}; BF.EXISTS filter:{few} {i}",
     "MULTI; INCR count:{i}; EXPIRE count:{i} 100; SET {m} {v}; EXEC", "WATCH {m}; GET {m}; MULTI; SET {m} {v}; EXEC",
     "EVALSHA {read} 1 {m}", "EVALSHA {swap} 1 {m} {v}", "EVALSHA {unlock} 1 lock:{i} {i}",
     "EVALSHA {limit} 1 limit:{i} {m}",

@@ -1,0 +1,162 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""The CPU time and the memory of JSON documents and Bloom filters, on one node with pipelines.
+
+With --redis and --modules, the figures are relative to a Redis without persistence that has loaded those files.
+Both get the same number of requests of each load in turn. The second table changes one member of a small and
+of a large document on Kvorum, also while snapshots follow each other.
+"""
+import argparse
+import contextlib
+import json
+import os
+import subprocess
+import threading
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from peers import Client, System, kvorum, redis, resident_mib
+from side_by_side import ROOT
+
+
+def compact(value: object) -> str:
+    return json.dumps(value, separators=(",", ":"))
+
+
+def record(number: int, note: str = "") -> dict[str, object]:
+    """About 130 bytes. No text has a blank, which would end a word of the load's commands."""
+    return {"id": 100_000 + number, "name": "Zoe_Example", "visits": 17, "score": 4.25, "active": True,
+            "tags": ["red", "large"], "address": {"city": "Lisbon" + note, "zip": "1100"}}
+
+
+TINY, SMALL = compact(record(1)), compact(record(1, "-" * 20))
+MEDIUM = compact({"items": [record(number) for number in range(150)]})
+LARGE_ITEMS = 76_000
+
+
+class Load(NamedTuple):
+    title: str
+    commands: str  # in the notation of rounds/template.h
+    keys: int
+    requests: int
+    pipeline: int = 50
+
+
+LOADS = (
+    Load("`JSON.SET` of 150 bytes", f"JSON.SET # $ {SMALL}", 100_000, 300_000),
+    Load("`JSON.GET` of them", "JSON.GET #", 100_000, 300_000),
+    Load("`JSON.NUMINCRBY` in them", "JSON.NUMINCRBY # $.visits 1", 100_000, 300_000),
+    Load("`JSON.SET` of 20 KB", f"JSON.SET # $ {MEDIUM}", 1000, 6000, 4),
+    Load("`JSON.GET` of them", "JSON.GET #", 1000, 6000, 4),
+    Load("`BF.ADD` to a filter for 10 million", "BF.ADD filter #", 10**9, 500_000),
+    Load("`BF.EXISTS` in it", "BF.EXISTS filter #", 10**9, 500_000),
+)
+
+
+class Bench:
+    def __init__(self, options: argparse.Namespace) -> None:
+        self.options = options
+        self.first = 0
+
+    def send(self, system: System, load: Load, stride: int = 1) -> float:
+        """Returns the CPU time of a request, in microseconds."""
+        system.serve(system.serving)
+        before = system.cpu_seconds()
+        argv = [os.path.join(self.options.bin, "kvorum-rounds"), "--port", system.port, "--kind", "keys", "--groups",
+                8, "--commands", load.commands, "--times", load.pipeline, "--rounds", load.requests // load.pipeline,
+                "--duration", 3600, "--keys", load.keys, "--first", self.first, "--stride", stride]
+        result = json.loads(subprocess.check_output([str(word) for word in argv]))
+        assert result["completed"] == load.requests // load.pipeline
+        return float(system.cpu_seconds() - before) / load.requests * 1e6
+
+    def times(self, systems: list[System], load: Load) -> list[float]:
+        sums = [0.0] * len(systems)
+        for number in range(self.options.rounds):
+            self.first += load.requests
+            for index in range(len(systems))[::-1 if number % 2 else 1]:
+                sums[index] += self.send(systems[index], load)
+        return [total / self.options.rounds for total in sums]
+
+    def bytes_per_document(self, system: System) -> float:
+        """The growth of the resident memory. The log of a Kvorum node is on its disk."""
+        pid = system.processes[0].pid
+        self.send(system, Load("", f"SET # {TINY}", 1, 300_000))
+        tell(system, "FLUSHALL")
+        before = resident_mib(pid)
+        self.send(system, Load("", f"JSON.SET # $ {TINY}", 10**6, 10**6))
+        return float(resident_mib(pid) - before) * 2**20 / 10**6
+
+    def change_of_one_member(self, system: System) -> None:
+        tell(system, "FLUSHALL")
+        tell(system, "JSON.SET", "small", "$", SMALL)
+        tell(system, "JSON.SET", "large", "$", compact({"items": [record(number) for number in range(LARGE_ITEMS)]}))
+        tell(system, "SET", "ballast", os.urandom(2**24))
+        spread = ";".join(f"JSON.NUMINCRBY large $.items[{n * 7919 % LARGE_ITEMS}].visits 1" for n in range(1000))
+        small = ";".join(["JSON.NUMINCRBY small $.visits 1"] * 1000)
+        print("\n| `JSON.NUMINCRBY` | in 150 bytes | in 10 MB, relative |\n|---|---|---|")
+        for title, context in (("alone", contextlib.nullcontext()), ("during snapshots", snapshots(system))):
+            with context:
+                one, other = (self.times([system], Load("", lines, 1, 300, 1))[0] / 1000 for lines in (small, spread))
+            print(f"| {title} | {one:.2f} µs | **{other / one:.2f}** |")
+
+
+def tell(system: System, *argv: object) -> None:
+    with Client(system.port, timeout=120) as client:
+        client(*argv)
+
+
+@contextlib.contextmanager
+def snapshots(system: System) -> Iterator[None]:
+    """At a low rate, so that one is always running and takes little CPU time itself."""
+    stop = threading.Event()
+
+    def repeat() -> None:
+        with Client(system.port) as client:
+            client("CONFIG", "SET", "snapshot-rate", "8mb")
+            while not stop.wait(0.05):
+                client.pipeline([("RAFT", "SNAPSHOT")])
+    thread = threading.Thread(target=repeat)
+    thread.start()
+    try:
+        yield
+    finally:
+        stop.set()
+        thread.join()
+
+
+def row(title: str, figures: list[float], unit: str) -> str:
+    *peer, own = figures
+    cells = [f"{figure:,.{2 if figure < 100 else 0}f} {unit}" for figure in figures]
+    return f"| {title} | {' | '.join(cells + [f'**{own / other:.2f}**' for other in peer])} |"
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--redis", default="redis-server", help="the server for the modules")
+    parser.add_argument("--modules", nargs=2, metavar=("REJSON", "REDISBLOOM"), help="the files of Redis's modules")
+    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--bin", default=os.path.join(ROOT, "build/release/bin"), help="folder of the programs")
+    parser.add_argument("--folder", default=os.path.join(ROOT, "build/bench"), help="where data goes")
+    options = parser.parse_args()
+    os.makedirs(options.folder, exist_ok=True)
+    starts = [kvorum(os.path.join(os.path.abspath(options.bin), "kvorum-server"), 1, "--snapshot-log-size", "100gb",
+                     "--snapshot-log-entries", str(10**9))]
+    if options.modules:
+        loads = [word for file in options.modules for word in ("--loadmodule", os.path.abspath(file))]
+        starts.insert(0, redis([options.redis], *loads))
+    with contextlib.ExitStack() as stack:
+        systems = [stack.enter_context(contextlib.closing(start(options.folder))) for start in starts]
+        bench = Bench(options)
+        print("| | Redis with the modules | Kvorum, 1 node | relative |\n|---|---|---|---|" if options.modules
+              else "| | Kvorum, 1 node |\n|---|---|")
+        print(row("memory of a document of 130 bytes, among a million", [*map(bench.bytes_per_document, systems)], "B"))
+        for system in systems:
+            tell(system, "FLUSHALL")
+            tell(system, "BF.RESERVE", "filter", 0.01, 10**7)
+        for load in LOADS:
+            print(row(load.title, bench.times(systems, load), "µs"), flush=True)
+        bench.change_of_one_member(systems[-1])
+
+
+if __name__ == "__main__":
+    main()
