@@ -152,9 +152,10 @@ void Connection::Broken() {
 }
 
 void Connection::WillSend(size_t bytes) {
+  if (!buffers_) return;
   const bool is_pushed = GetsPushes(*session_) || session_->tracking != nullptr ||
                          node_.notifications().monitors().Has(*session_);
-  if (buffers_) buffers_->WillSend(bytes, is_pushed);
+  buffers_->WillSend(bytes, is_pushed);
 }
 
 void Connection::Transmit() {
