@@ -220,6 +220,7 @@ int Serve(Config& config, const LogLines& lines, AuditFile& audit, Started& star
   TellReady();
   health.Follow(reactor.watch());
   const int code = reactor.Run();
+  node.notifications().outbox().LogUnconfirmed();
   node.audit().RecordProcess("stop");
   health.Stop();
   worker.Stop();

@@ -368,6 +368,16 @@ void MessageOutbox::Tend(bool caught_up) {
   }
 }
 
+void MessageOutbox::LogUnconfirmed() const {
+  for (const auto& [id, receiver] : receivers_) {
+    if (receiver.queue.empty()) continue;
+    around_.host().Log(Host::Level::kWarning,
+                       "node " + std::to_string(id.value()) + " has not confirmed " +
+                           std::to_string(receiver.queue.size()) +
+                           " Pub/Sub messages; its subscribers may miss them");
+  }
+}
+
 bool MessageOutbox::IsSending() const {
   return std::ranges::any_of(receivers_, [now = around_.now().boot_us](const auto& one) {
     const Receiver& receiver = one.second;

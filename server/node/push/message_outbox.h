@@ -57,6 +57,8 @@ class MessageOutbox {
   [[nodiscard]] Micros NextWakeup() const { return wake_at_; }
   // Whether a node has not confirmed everything, unless the search for a route has failed.
   [[nodiscard]] bool IsSending() const;
+  // For the end of the process.
+  void LogUnconfirmed() const;
 
  private:
   static constexpr Micros kNever = std::numeric_limits<Micros>::max();
