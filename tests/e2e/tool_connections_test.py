@@ -170,7 +170,7 @@ class ToolConnections(unittest.TestCase):
         self.assertEqual([self.tool("call", "--follow", address, "INCR", "a") for _ in range(3)], ["1\n", "2\n", "3\n"])
 
     def test_shutdown_of_all_nodes_succeeds(self):
-        given = self.start([free_port() for _ in range(3)])
+        given = self.start()
         self.tool("call", "--all-nodes", f"127.0.0.1:{given.nodes[1].port}", "SHUTDOWN")
         self.assertEqual([node.process.wait(30) for node in given.nodes.values()], [0, 0, 0])
 
