@@ -80,8 +80,10 @@ void Call::ReplicateRequest() {
   Replicate(command);
 }
 
-void Call::ReplicateWholeKey(std::string_view key) {
-  if (replicates()) ReplicateValue(*this, *Find(key));
+void Call::ReplicateWholeKey(uint8_t in_database, std::string_view key) {
+  if (!replicates()) return;
+  Call there(context_, row_, argv, {in_database, display_now()}, reply);
+  ReplicateValue(there, *there.Find(key));
 }
 
 void Call::RunWithEffect() {

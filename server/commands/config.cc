@@ -160,18 +160,21 @@ bool FitsFeatureLevel(LocalCall& call, const std::vector<std::string>& words) {
 
 // False: the error was written.
 bool MayChangeModules(LocalCall& call, const std::vector<std::string>& words) {
-  const auto name = std::ranges::find(words, store::RowOf(store::Setting::kBuiltinModules).name);
-  if (name == words.end()) return true;
   const bool are_on = call.node.machine().settings().has_modules();
-  if (are_on && name[1] == "no") {
-    call.reply.Error(store::kErrModulesAreFinal);
+  for (size_t at = 2; at + 1 < words.size(); at += 2) {
+    const store::SettingRow* const row = store::FindSetting(words[at]);
+    if (row == nullptr || row->level != store::kModulesLevel) continue;
+    if (are_on && row == &store::RowOf(store::Setting::kBuiltinModules) && words[at + 1] == "no") {
+      call.reply.Error(store::kErrModulesAreFinal);
+      return false;
+    }
+    if (are_on || OtherShardsKnowModules(call.node)) continue;
+    call.reply.Error("ERR CONFIG SET failed (possibly related to argument '" + words[at] +
+                     "') - all shards must be up, and must have finished the upgrade to Kvorum "
+                     "0.8.0 or newer");
     return false;
   }
-  if (are_on || OtherShardsKnowModules(call.node)) return true;
-  call.reply.Error(
-      "ERR CONFIG SET failed (possibly related to argument 'builtin-modules') - all shards must be "
-      "up, and must have finished the upgrade to Kvorum 0.8.0 or newer");
-  return false;
+  return true;
 }
 
 void Set(LocalCall& call) {

@@ -329,7 +329,8 @@ constexpr Directive kMembership[] = {
                             kRuntime),
     YesNo<&C::proxy_split_commands>(
         "proxy-split-commands",
-        "On the proxy port of a sharded cluster, run MGET, MSET, DEL, UNLINK, EXISTS and TOUCH "
+        "On the proxy port of a sharded cluster, run MGET, MSET, their JSON forms, DEL, UNLINK, "
+        "EXISTS and TOUCH "
         "across hash slots, and FLUSHDB and FLUSHALL in all shards. They are then not atomic.",
         kRuntime),
     YesNo<&C::proxy_split_transactions>(

@@ -264,7 +264,8 @@ void AddAndReply(Call& call, const Creation& creation, Argv items, bool as_array
   const bool is_full = added.size() < items.size();
   if (as_array) call.reply.Array(added.size() + (is_full ? 1 : 0));
   for (const bool is_new : added) call.reply.Boolean(is_new);
-  if (is_full) call.reply.Error(kErrFull);
+  // RedisBloom replicates an addition to a full filter too, so it must not end an import.
+  if (is_full) call.imports() ? call.reply.Null() : call.reply.Error(kErrFull);
 }
 
 void BfAdd(Call& call) {

@@ -399,7 +399,7 @@ class Call {
   void Replicate(std::initializer_list<std::string_view> command) { Replicate(Argv(command)); }
   void ReplicateRequest();
   // Sends the key's whole value, and its deadline.
-  void ReplicateWholeKey(std::string_view key);
+  void ReplicateWholeKey(uint8_t in_database, std::string_view key);
   // Runs the handler, and adds the row's effect to the stream (store/effects.cc).
   void RunWithEffect();
 

@@ -25,7 +25,7 @@ std::optional<Write> SelectArrays(Request& request, std::string_view path_text, 
       request.TakePath(path_text, path) ? FindToChange(call, call.Arg(1)) : nullptr;
   if (document == nullptr) return std::nullopt;
   Write write(request, *document);
-  if (!write.Select(path.query.segments)) return std::nullopt;
+  if (!write.Select(path.query.segments) || !write.AllowsAnyOrder()) return std::nullopt;
   write.Want(Kind::kArray);
   return write;
 }
@@ -97,7 +97,8 @@ void JsonArrpop(Call& call) {
     Extent popped;
     if (size > 0 && !request.Measure(target.node.ChildAt(NearestIndex(index, size)).node, popped))
       return;
-    if (!call.ReserveScratch(reply_bytes += 2 * popped.text_bytes)) return;
+    reply_bytes += 2 * popped.text_bytes;
+    if (!call.ReserveScratch(reply_bytes)) return;
   }
   const auto pop = [&](Editor& editor, Target& target) {
     const int64_t size = LengthAt(editor, target);

@@ -149,7 +149,7 @@ void Editor::Merge(PlaceList& places, Node patch) {
 }
 
 void Editor::Replicate(Call& call) const {
-  if (sends_whole_) call.ReplicateWholeKey(key_);
+  if (sends_whole_) call.ReplicateWholeKey(call.database(), key_);
   for (const CommandWords& effect : effects_)
     call.Replicate(std::vector<std::string_view>(effect.begin(), effect.end()));
 }

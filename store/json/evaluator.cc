@@ -100,7 +100,12 @@ std::optional<Child> Evaluator::SelectOne(const PathSelector& selector, Node par
 }
 
 void Evaluator::Select(const PathSelector& selector, const Match& parent, Matches& found) {
-  if (!parent.node.is_container()) return;
+  if (!parent.node.is_container()) {
+    // Redis lets a filter test any scalar.
+    if (seeks_doubts_ && selector.filter != nullptr && Holds(*selector.filter, parent.node))
+      doubts_.of_redis = true;
+    return;
+  }
   if (selector.kind == PathSelector::Kind::kSlice) return SelectSlice(selector, parent, found);
   if (selector.kind <= PathSelector::Kind::kIndex) {
     if (const auto child = SelectOne(selector, parent.node)) Add(MatchOf(parent, *child), found);
@@ -181,8 +186,13 @@ bool Evaluator::Compare(const Expression& comparison, Node current) {
   const bool may_be_equal = comparison.op != Expression::Op::kLess;
   if (!a || !b) {
     doubts_.of_valkey |= comparison.op == Expression::Op::kEqual && negations_ % 2 == 1;
-    return may_be_equal && !a && !b;
+    const bool are_both_missing = may_be_equal && !a && !b;
+    doubts_.of_redis |= are_both_missing;
+    doubts_.of_valkey |= are_both_missing;
+    return are_both_missing;
   }
+  doubts_.of_redis |= comparison.op != Expression::Op::kEqual && a->kind() == Kind::kBoolean &&
+                      b->kind() == Kind::kBoolean;
   if (comparison.op != Expression::Op::kEqual && a->kind() == b->kind()) {
     if (a->kind() == Kind::kNumber && CompareNumbers(*a, *b) < 0) return true;
     if (a->kind() == Kind::kString && Step(a->text().size() / kBytesPerStep) &&
@@ -198,10 +208,15 @@ bool Evaluator::HasPattern(const Expression& test, Node current) {
   const std::optional<Node> source = ValueOf(test.operands[1], current, rooms[1]);
   if (!text || !source || text->kind() != Kind::kString || source->kind() != Kind::kString)
     return false;
+  // Redis folds the case of all letters, and its classes such as \w are not limited to ASCII.
+  doubts_.of_redis |=
+      seeks_doubts_ && Step(text->text().size() / kBytesPerStep) &&
+      (test.pattern == nullptr || source->text().starts_with("(?i)")) &&
+      std::ranges::any_of(text->text(), [](char byte) { return (byte & 0x80) != 0; });
   std::optional<Pattern> of_document;
   if (test.pattern == nullptr) {
     of_document.emplace(source->text());
-    Step(kStepsPerSearch * source->text().size() + of_document->size());
+    Step(kStepsPerSearch * source->text().size() + of_document->steps_to_compile());
     if (of_document->state() == Pattern::State::kUnsupported) Fail(Fault::kPattern);
   }
   const Pattern& pattern = of_document ? *of_document : *test.pattern;

@@ -31,9 +31,10 @@ class Evaluator {
     bool of_valkey = false;
   };
 
-  // It holds at most `most_items` matches and steps of their trails.
-  Evaluator(uint64_t most_items, bool keeps_places)
-      : most_items_(most_items), keeps_places_(keeps_places) {}
+  // It holds at most `most_items` matches and steps of their trails. Without `seeks_doubts`, it
+  // notes only those doubts that take no work.
+  Evaluator(uint64_t most_items, bool keeps_places, bool seeks_doubts)
+      : most_items_(most_items), keeps_places_(keeps_places), seeks_doubts_(seeks_doubts) {}
 
   // In the order of RFC 9535, with duplicates. They mean nothing after a fault.
   [[nodiscard]] Matches Find(std::span<const Segment> segments, Node root);
@@ -83,6 +84,7 @@ class Evaluator {
 
   uint64_t most_items_;
   bool keeps_places_;
+  bool seeks_doubts_;
   Node root_;
   absl::InlinedVector<TrailStep, 6> trail_{TrailStep()};
   uint64_t held_ = 0;   // matches in the lists of the enclosing queries

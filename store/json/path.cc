@@ -24,9 +24,10 @@ class PathParser {
   explicit PathParser(std::string_view text) : in_(text) {}
 
   std::string Run(Path& path) {
+    steps_ = in_.rest().size();
     in_.Skip(1);
     TakeSegments(path.query);
-    path.patterns_size = patterns_size_;
+    path.steps_to_parse = steps_;
     if (!in_.rest().empty()) in_.Fail("expected a dot, a bracket or the end of the path");
     return in_.ok() ? "" : "ERR invalid JSONPath " + in_.Fault();
   }
@@ -182,6 +183,7 @@ class PathParser {
     if (!in_.ok() || literal.empty() || TagAt(literal.data()) != Tag::kString) return test;
     test.pattern = std::make_shared<Pattern>(Node(literal.data()).text());
     patterns_size_ += test.pattern->size();
+    steps_ += test.pattern->steps_to_compile();
     if (test.pattern->state() == Pattern::State::kUnsupported) in_.Fail(kUnsupportedPattern);
     if (patterns_size_ > kMaxPatternsSize) in_.Fail("the patterns are too large");
     if (must_be_valid && test.pattern->state() != Pattern::State::kValid)
@@ -236,6 +238,7 @@ class PathParser {
   std::string room_;
   size_t nesting_ = 0;
   size_t patterns_size_ = 0;
+  uint64_t steps_ = 0;
 };
 
 }  // namespace

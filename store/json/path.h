@@ -77,7 +77,7 @@ struct Path {
   Query query;
   // Commands then reply with one value, and not with an array.
   bool is_legacy = false;
-  size_t patterns_size = 0;
+  uint64_t steps_to_parse = 0;
 
   [[nodiscard]] bool is_root() const { return query.segments.empty(); }
 };

@@ -34,6 +34,9 @@ class Pattern::Compiler {
     rest_.remove_prefix(word.size());
     return true;
   }
+  [[nodiscard]] bool IsAtOneOf(std::string_view bytes) const {
+    return !rest_.empty() && bytes.find(rest_.front()) != std::string_view::npos;
+  }
   [[nodiscard]] bool ok() const { return pattern_.state_ == State::kValid; }
   void Fail(State state) {
     if (ok()) pattern_.state_ = state;
@@ -41,6 +44,7 @@ class Pattern::Compiler {
   }
   void Append(Code& code, const Code& more) {
     if (code.size() + more.size() > kMaxPatternSize) return Fail(State::kUnsupported);
+    pattern_.steps_to_compile_ += 1 + more.size() / kBytesPerStep;
     code.insert(code.end(), more.begin(), more.end());
   }
 
@@ -73,7 +77,7 @@ class Pattern::Compiler {
       if (!Take(")")) Fail(State::kMalformed);
       return group;
     }
-    if (rest_.find_first_of("*+?{}]") == 0) Fail(State::kMalformed);
+    if (IsAtOneOf("*+?{}]")) Fail(State::kMalformed);
     Ranges ranges;
     if (const std::optional<char32_t> point = Character(ranges))
       ranges.emplace_back(*point, *point);
@@ -106,7 +110,7 @@ class Pattern::Compiler {
     const bool negated = Take("^");
     Ranges ranges;
     do {
-      if (rest_.find_first_of("[]") == 0) Fail(State::kMalformed);
+      if (IsAtOneOf("[]")) Fail(State::kMalformed);
       const std::optional<char32_t> first = Character(ranges);
       if (!first) continue;
       const std::optional<char32_t> last =

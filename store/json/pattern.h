@@ -26,6 +26,7 @@ class Pattern {
 
   [[nodiscard]] State state() const { return state_; }
   [[nodiscard]] size_t size() const { return code_.size() + ranges_.size(); }
+  [[nodiscard]] uint64_t steps_to_compile() const { return steps_to_compile_ + size(); }
   // Whether the pattern matches all of `text`, which is UTF-8, or some part of it. It adds to
   // `steps`, and gives up above kMaxSteps.
   [[nodiscard]] bool Matches(std::string_view text, bool whole, uint64_t& steps) const;
@@ -46,6 +47,7 @@ class Pattern {
   [[nodiscard]] bool Accepts(const Instruction& instruction, char32_t point) const;
 
   State state_ = State::kValid;
+  uint64_t steps_to_compile_ = 0;
   std::vector<Instruction> code_;
   std::vector<Range> ranges_;
 };

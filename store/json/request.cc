@@ -12,12 +12,18 @@ void ReplyNoMatch(Call& call, std::string_view path, std::string_view more) {
                    "' does not exist" + std::string(more));
 }
 
+void RefuseImport(Call& call, std::string_view why) {
+  call.reply.Error("ERR the source's result is not known, because " + std::string(why));
+}
+
 Request::~Request() { call_.Charge(price::Walks(4 * evaluator_.steps() + parsed_bytes_)); }
 
 bool Request::TakePath(std::string_view text, Path& path) {
+  if (call_.imports() && text.find('\\') != std::string_view::npos)
+    return RefuseImport(call_, "it may read escapes in a path differently"), false;
   const std::string error = ParsePath(text, path);
   if (!error.empty()) call_.reply.Error(error);
-  return error.empty() && Step(text.size() + path.patterns_size);
+  return error.empty() && Step(path.steps_to_parse);
 }
 
 bool Request::TakeValue(std::string_view text, std::string& values, Extent* extent) {

@@ -23,7 +23,8 @@ void ReplyNoMatch(Call& call, std::string_view path, std::string_view more = {})
 class Request {
  public:
   explicit Request(Call& call)
-      : call_(call), evaluator_(call.most_items(), call.row().route == Route::kWrite) {}
+      : call_(call),
+        evaluator_(call.most_items(), call.row().route == Route::kWrite, call.imports()) {}
   Request(const Request&) = delete;
   Request& operator=(const Request&) = delete;
   ~Request();
@@ -47,5 +48,7 @@ class Request {
   Evaluator evaluator_;
   uint64_t parsed_bytes_ = 0;
 };
+// For a command from an import's source, whose result there is not known. It writes the error.
+void RefuseImport(Call& call, std::string_view why);
 
 }  // namespace kvorum::store::json

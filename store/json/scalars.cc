@@ -83,6 +83,9 @@ void ChangeNumbers(Call& call, const KeyEvent& operation) {
   write.Want(Kind::kNumber);
   for (Target& target : write.targets()) {
     if (!target.is_wanted) continue;
+    if (call.imports() && &operation == &kPowbyEvent && target.node.tag() == Tag::kInteger &&
+        Node(operand.data()).AsDouble() < 0)
+      return RefuseImport(call, "Redis may have truncated the power");
     const std::string_view error =
         Calculate(operation, target.node, Node(operand.data()), target.result);
     if (!error.empty()) return call.reply.Error(error);

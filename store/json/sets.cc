@@ -53,7 +53,8 @@ class Assignment {
     if (assigns_ || document == nullptr) return true;
     write_.emplace(request_, *document);
     if (!write_->Select(path.query.segments,
-                        options_.merges ? Write::Nested::kKeep : Write::Nested::kDrop))
+                        options_.merges ? Write::Nested::kKeep : Write::Nested::kDrop) ||
+        !write_->AllowsAnyOrder())
       return false;
     if (MayImportFromValkey(call) && !path.query.is_singular && !options_.merges &&
         path.query.segments.back().is_singular())
@@ -64,6 +65,8 @@ class Assignment {
     return true;
   }
 
+  // Whether the value's place or its parent exists.
+  [[nodiscard]] bool has_place() { return assigns_ || (write_ && !write_->targets().empty()); }
   [[nodiscard]] bool has_effect() const {
     return assigns_ || (write_ && write_->LastWanted() != nullptr);
   }
@@ -224,8 +227,13 @@ struct Draft {
   bool replaces_root = false;
 };
 
+bool CheckTriples(Argv argv, FeatureLevel /*level*/, resp::Reply& error) {
+  if (argv.size() % 3 != 1) error.Error("ERR wrong number of arguments for 'json.mset' command");
+  return argv.size() % 3 == 1;
+}
+
 void JsonMset(Call& call) {
-  if (call.argc() % 3 != 1) return ReplyWrongArity(call.row(), call.reply);
+  if (!CheckTriples(call.argv, call.feature_level(), call.reply)) return;
   Request request(call);
   std::map<std::string_view, Draft> drafts;
   uint64_t growth = 0;
@@ -237,11 +245,13 @@ void JsonMset(Call& call) {
     if (!assignment.Parse(call.Arg(at + 1), call.Arg(at + 2)) ||
         !call.WantFrom(call.FindForWrite(key), old) || !assignment.Plan(old))
       return;
-    if (!assignment.has_effect()) continue;
+    if (!(drafts.contains(key) ? assignment.has_place() : assignment.has_effect())) continue;
     const auto [draft, is_new] = drafts.try_emplace(key, call, key, old);
+    if (!is_new && call.imports() && !assignment.path.query.is_singular)
+      return RefuseImport(call, "its path may have had other matches there");
     if (!is_new && !assignment.Plan(draft->second.document.get())) return;
-    if (!call.Reserve(growth += assignment.growth()) || !call.ReserveItems(4 * drafts.size()))
-      return;
+    growth += assignment.growth();
+    if (!call.Reserve(growth) || !call.ReserveItems(4 * drafts.size())) return;
     assignment.Apply(draft->second.editor);
     draft->second.replaces_root |= assignment.path.is_root();
   }
@@ -346,6 +356,7 @@ constexpr CommandRow kRows[] = {
               "O(S + log N) for each match of size S."},
      .syntax = "key path value [key path value ...]",
      .handler = JsonMset,
+     .check = CheckTriples,
      .growth = GrowthByMatches,
      .merge = Merge::kOk},
     {.name = "json.merge",

@@ -44,6 +44,11 @@ bool Write::Select(std::span<const Segment> segments, Nested nested) {
   return !differs;
 }
 
+bool Write::AllowsAnyOrder() {
+  if (!has_nested_ || !request_.call().imports()) return true;
+  return RefuseImport(request_.call(), "one match is within another"), false;
+}
+
 bool Write::Sort(Nested nested) {
   const auto sort = [this] {
     last_to_first_.resize(targets_.size());
@@ -60,8 +65,9 @@ bool Write::Sort(Nested nested) {
     Target& target = targets_[index];
     const bool is_duplicate = kept != nullptr && target.places == kept->places;
     has_duplicates |= is_duplicate;
-    target.is_wanted = !is_duplicate && (kept == nullptr || nested == Nested::kKeep ||
-                                         !IsWithin(target.places, kept->places));
+    const bool is_nested = kept != nullptr && IsWithin(target.places, kept->places);
+    has_nested_ |= is_nested;
+    target.is_wanted = !is_duplicate && (!is_nested || nested == Nested::kKeep);
     if (target.is_wanted) kept = &target;
   }
   auto* const end = std::remove_if(targets_.begin(), targets_.end(),
@@ -86,18 +92,21 @@ const Target* Write::LastWanted() const {
 
 bool Write::Add(const Extent& extent, size_t deeper) {
   uint64_t text_bytes = document_.text_bytes();
+  uint64_t copies = 0;
   std::string_view error;
   for (const Target& target : targets_) {
     if (!target.is_wanted) continue;
+    ++copies;
     text_bytes += extent.text_bytes;
     growth_ += extent.DataBytes();
     if (target.places.size() + deeper + extent.depth > kMaxDepth)
       error = "ERR arrays and objects of a JSON document may be nested 128 deep";
   }
   if (text_bytes > kMaxTextBytes) error = "ERR a JSON document can have 512 MiB of text";
-  if (!error.empty()) request_.call().reply.Error(error);
-  request_.call().Charge(price::Walks(error.empty() ? growth_ / 4 : 0));
-  return error.empty();
+  if (!error.empty()) return request_.call().reply.Error(error), false;
+  request_.call().Charge(price::Walks(growth_ / 4));
+  // The work for the first copy is in proportion to the request.
+  return copies < 2 || request_.Step((copies - 1) * extent.values * kStepsPerSearch / 2);
 }
 
 void Write::Reply(const Path& path, std::string_view path_text, std::string_view complaint) const {
@@ -119,13 +128,10 @@ const Document* FindToChange(Call& call, std::string_view key) {
   return document;
 }
 
-void RefuseImport(Call& call, std::string_view why) {
-  call.reply.Error("ERR the source's result is not known, because " + std::string(why));
-}
-
 size_t GrowthByMatches(const Call& call) {
   const bool has_many = call.row().keys.last < 0;
   size_t growth = 0;
+  Evaluator evaluator(call.most_items(), /*keeps_places=*/false, /*seeks_doubts=*/false);
   for (size_t key = 1; key + 2 < call.argc(); key += has_many ? 3 : call.argc()) {
     const std::string_view text = call.Arg(key + 1);
     if (text.find_first_of("*?,:") == std::string_view::npos &&
@@ -133,14 +139,13 @@ size_t GrowthByMatches(const Call& call) {
       continue;
     const auto* const document = call.FindAs<Document>(call.Arg(key));
     Path path;
-    if (document == nullptr || !ParsePath(text, path).empty()) continue;
+    if (document == nullptr) continue;
+    if (!ParsePath(text, path).empty() || !evaluator.Step(path.steps_to_parse)) return 0;
     size_t bytes = 0;
     for (const std::string_view value :
          call.argv.subspan(key + 2, has_many ? 1 : std::dynamic_extent))
       bytes += value.size() + sizeof(uint64_t);
-    growth +=
-        bytes *
-        Evaluator(call.most_items(), false).Find(path.query.segments, document->root()).size();
+    growth += bytes * evaluator.Find(path.query.segments, document->root()).size();
   }
   return growth;
 }

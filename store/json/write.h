@@ -31,6 +31,8 @@ class Write {
   Write(Request& request, const Document& document) : request_(request), document_(document) {}
 
   [[nodiscard]] bool Select(std::span<const Segment> segments, Nested nested = Nested::kKeep);
+  // For a change that depends on the order of nested matches. Only an import can fail.
+  [[nodiscard]] bool AllowsAnyOrder();
   // In the order of the path.
   [[nodiscard]] std::span<Target> targets() { return {targets_.data(), targets_.size()}; }
   // Wants only the targets of this kind.
@@ -78,12 +80,11 @@ class Write {
   absl::InlinedVector<Target, 1> targets_;
   absl::InlinedVector<uint32_t, 1> last_to_first_;
   uint64_t growth_ = 0;
+  bool has_nested_ = false;
 };
 
 // Null: the error was written, also if the key is not there.
 [[nodiscard]] const Document* FindToChange(Call& call, std::string_view key);
-// For a command from an import's source, whose result there is not known. It writes the error.
-void RefuseImport(Call& call, std::string_view why);
 [[nodiscard]] inline bool MayImportFromValkey(const Call& call) {
   return call.imports() && call.source_kind() != SourceKind::kRedis7 &&
          call.source_kind() != SourceKind::kRedis8;

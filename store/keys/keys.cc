@@ -6,6 +6,7 @@
 #include "store/command/key_effects.h"
 #include "store/command/opcode.h"
 #include "store/command/options.h"
+#include "store/command/type_row.h"
 #include "store/keys/key_tables.h"
 #include "store/keyspace/key_events.h"
 
@@ -105,10 +106,13 @@ void Copy(Call& call) {
   // A collection is shared at first, but later writes separate the two.
   if (!call.Reserve(record->DataBytes())) return;
   if (record->is_string()) call.Charge(price::Copy(record->DataBytes()));
+  const bool is_of_module = FindType(record->type())->IsOfModule();
   Database& db = call.WritableDb(target);
   call.ReportOverwrite(db.number(), to, record->type());
   db.Put(record->CopyAs(db.heap(), to, db.epoch()));
   call.Report(events::kCopyTo, db.number(), to);
+  // RedisBloom cannot copy its values.
+  is_of_module ? call.ReplicateWholeKey(db.number(), to) : call.ReplicateRequest();
   call.reply.Integer(1);
 }
 
@@ -236,7 +240,7 @@ constexpr CommandRow kRows[] = {
      .opcode = Opcode::kCopy,
      .arity = -3,
      .route = Route::kWrite,
-     .effect = Effect::kAsItIs,
+     .effect = Effect::kOwn,
      .flags = kFlagWrite | kFlagDenyOom,
      .keys = {1, 2, 1},
      .key_use = {kKeyRo | kKeyAccess, kKeyOw | kKeyUpdate},

@@ -101,6 +101,7 @@ class NewCluster(ModulesTest):
         near, far = cluster.settle(2)
         client = self.connect(cluster, near)
         client("JSON.MSET", "a", "$", '{"n":2}', "b", "$", '{"n":3}')
+        self.refused("wrong number", client, "JSON.MSET", "a", "$", "{}", "b", "$")
         self.assertEqual(client("JSON.MGET", "a", "none", "b", "$.n"), [b"[2]", None, b"[3]"])
         self.fill(client)
         cluster.begin_migration(far, near, 15000, 16000)

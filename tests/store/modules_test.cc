@@ -11,6 +11,7 @@
 #include "store/command/opcode.h"
 #include "store/entry/import.h"
 #include "store/json/parser.h"
+#include "store/json/pattern.h"
 #include "store/json/printer.h"
 #include "store/keyspace/record.h"
 #include "store/rdb/module_value.h"
@@ -133,7 +134,15 @@ TEST_F(JsonLimits, ManyMatchesCannotOutgrowADocument) {
   Run({"JSON.SET", "k", "$", "[" + Repeated("0,", 999) + "0]"});
   EXPECT_PRED_FORMAT2(IsSubstring, "512 MiB",
                       Run({"JSON.SET", "k", "$[*]", '"' + std::string(600'000, 'x') + '"'}));
+  EXPECT_PRED_FORMAT2(IsSubstring, "steps",
+                      Run({"JSON.SET", "k", "$[*]", "[" + Repeated("0,", 9999) + "0]"}));
   EXPECT_EQ(Line("JSON.GET k $[999]"), "\"[0]\"");
+}
+
+TEST(JsonPatterns, CountTheWorkOnPartsThatTheyDrop) {
+  const json::Pattern pattern(Repeated("(a{999}){0}", 100));
+  EXPECT_EQ(pattern.size(), 100);
+  EXPECT_GT(pattern.steps_to_compile(), 99'900);
 }
 
 class ForeignForms : public StoreTest {
@@ -219,10 +228,26 @@ TEST_F(ImportedJson, FollowsItsSource) {
   EXPECT_EQ(store_.RunLine("PEXPIRETIME k"), "(integer) -1");
 }
 
+TEST_F(ImportedJson, GoesOnAfterAnAdditionToAFullFilter) {
+  EXPECT_EQ(Import(SourceKind::kRedis8, {{"BF.RESERVE", "f", "0.001", "1", "NONSCALING"},
+                                         {"BF.ADD", "f", "x"},
+                                         {"BF.ADD", "f", "y"}}),
+            "");
+  EXPECT_EQ(store_.RunLine("BF.CARD f"), "(integer) 1");
+}
+
 TEST_F(ImportedJson, FailsWhereTheSourceMayDiffer) {
   const std::pair<SourceKind, Words> cases[] = {
       {SourceKind::kRedis8, {"JSON.NUMINCRBY", "k", "$.l[0,0]", "1"}},
       {SourceKind::kRedis8, {"JSON.DEL", "k", "$.l[-9]"}},
+      {SourceKind::kRedis8, {"JSON.DEL", "k", "$.l[?@.a==@.b]"}},
+      {SourceKind::kRedis8, {"JSON.DEL", "k", "$.l[?true>false]"}},
+      {SourceKind::kRedis8, {"JSON.DEL", "k", "$.l.*[?@>1]"}},
+      {SourceKind::kRedis8, {"JSON.DEL", "k", "$.l[?'É'=~'(?i)é']"}},
+      {SourceKind::kRedis8, {"JSON.SET", "k", "$..*", "1"}},
+      {SourceKind::kRedis8, {"JSON.SET", "k", R"($["x\\y"])", "1"}},
+      {SourceKind::kRedis8, {"JSON.MSET", "k", "$.b", "2", "k", "$.*", "3"}},
+      {SourceKind::kRedis8, {"JSON.NUMPOWBY", "k", "$.l[1]", "-1"}},
       {SourceKind::kValkey, {"JSON.ARRTRIM", "k", "$.l", "-2", "-1"}},
       {SourceKind::kValkey, {"JSON.SET", "k", "$.*.p", "1"}},
       {SourceKind::kValkey, {"JSON.DEL", "k", "$.l[?@.p!=5]"}},
@@ -252,9 +277,13 @@ TEST(BloomEffects, GiveAReplicaTheSameFilter) {
   const uint64_t offset = store.machine().replication().offset();
   store.RunLine("BF.MADD k a b c d e a");
   store.RunLine("BF.INSERT fixed NONSCALING ITEMS a b c d");
-  for (const Words& effect : EffectsFrom(store.machine(), offset)) replica.Bytes(effect);
+  store.RunLine("COPY k copy");
+  for (const Words& effect : EffectsFrom(store.machine(), offset)) {
+    EXPECT_NE(effect[0], "COPY") << "RedisBloom refuses it";
+    replica.Bytes(effect);
+  }
   EXPECT_EQ(replica.RunLine("BF.CARD k"), "(integer) 5");
-  for (const std::string key : {"k", "fixed"})
+  for (const std::string key : {"k", "fixed", "copy"})
     EXPECT_EQ(replica.Bytes({"DUMP", key}), store.Bytes({"DUMP", key}));
 }
 
