@@ -71,7 +71,7 @@ RawReplies TwinCluster::SendThroughLog(size_t client, std::vector<Words> command
 void TwinCluster::Listen() {
   EXPECT_EQ(Send(0, {{"CONFIG", "SET", "notify-keyspace-events", "EAn"}})[0], "+OK\r\n");
   EXPECT_TRUE(
-      ManualSays("reference/consistency.md", "Until a follower has applied the `CONFIG SET`"));
+      ManualSays("reference/consistency.md", "until a follower has applied the `CONFIG SET`"));
   group_.Advance(100'000);
   for (const char* const request : {"PSUBSCRIBE *\n", "HELLO 3\nCLIENT TRACKING ON BCAST\n"}) {
     listeners_.push_back(&NodeOf(0).Connect(server::PortKind::kProxy));
