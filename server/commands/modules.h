@@ -11,7 +11,7 @@
 
 namespace kvorum::server {
 
-// That of the modules of Redis 8.0.
+// The version of the modules of Redis 8.0.
 inline constexpr int kModuleVersion = 80'000;
 
 // None while builtin-modules is off.

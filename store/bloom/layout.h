@@ -34,7 +34,7 @@ struct Layer {
   [[nodiscard]] bool IsValid() const;
 };
 
-// What holds for all layers of a filter.
+// The parameters of all layers of a filter.
 struct Shape {
   Origin origin = Origin::kRedis;
   bool scales = true;

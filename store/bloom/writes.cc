@@ -25,7 +25,7 @@ constexpr std::string_view kErrTooLarge =
     "ERR a Bloom filter can have 512 MiB, 1024 layers and 1024 hashes in a layer";
 constexpr std::string_view kErrFull = "ERR non scaling filter is full";
 
-// What a command says about a filter that it may create.
+// The parameters of a filter that a command may create.
 struct Creation {
   explicit Creation(const Call& call)
       : error_rate(std::bit_cast<double>(call.setting(Setting::kBfErrorRate))),

@@ -19,7 +19,7 @@ bool AppendPlainName(std::string_view name, std::string& path) {
   return true;
 }
 
-// What a patch makes of a value that is no object.
+// The result of a patch on a value that is no object.
 void PackWithoutNulls(Node patch, std::string& out) {
   if (patch.kind() != Kind::kObject) return (void)out.append(patch.bytes());
   const size_t begin = BeginContainer(out, Tag::kObject);

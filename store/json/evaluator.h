@@ -31,8 +31,8 @@ class Evaluator {
     bool of_valkey = false;
   };
 
-  // It holds at most `most_items` matches and steps of their trails. Without `seeks_doubts`, it
-  // notes only those doubts that take no work.
+  // `most_items` limits the matches and the steps of their trails. Without `seeks_doubts`, only
+  // doubts that take no work are noted.
   Evaluator(uint64_t most_items, bool keeps_places, bool seeks_doubts)
       : most_items_(most_items), keeps_places_(keeps_places), seeks_doubts_(seeks_doubts) {}
 

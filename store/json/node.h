@@ -97,7 +97,7 @@ class Children {
 // Exact, also between a large integer and a double. Negative: `a` is less.
 [[nodiscard]] int CompareNumbers(Node a, Node b);
 
-// What a value adds to its document.
+// The size that a value adds to its document.
 struct Extent {
   uint64_t text_bytes = 0;
   uint64_t values = 0;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What all JSON commands do with their arguments.
+// The handling of arguments that all JSON commands share.
 #pragma once
 
 #include <cstdint>

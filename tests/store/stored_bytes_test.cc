@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What release 0.7.0 writes for each type must stay the same. The checksums were recorded before
+// The bytes of release 0.7.0 for each type must stay the same. The checksums were recorded before
 // the types got their rows.
 #include "base/crc32c.h"
 #include "store/command/opcode.h"
