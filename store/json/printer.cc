@@ -5,9 +5,9 @@
 #include <charconv>
 #include <cmath>
 #include <cstdint>
+#include <cstring>
 #include <utility>
 
-#include "resp/format.h"
 #include "store/json/limits.h"
 #include "store/json/plain_bytes.h"
 
@@ -38,8 +38,8 @@ char* WriteFewDigits(double value, char* out) {
 }
 
 // The shortest digits. They stand without an exponent from 1e-5 to below 1e16.
-std::string_view FormatShortest(double value, char* out) {
-  if (const char* const end = WriteFewDigits(value, out)) return {out, end};
+[[gnu::noinline]] char* WriteShortest(double value, char* out) {
+  if (char* const end = WriteFewDigits(value, out)) return end;
   char scientific[kNumberChars];
   const char* const end =
       std::to_chars(scientific, scientific + kNumberChars, value, std::chars_format::scientific)
@@ -51,44 +51,45 @@ std::string_view FormatShortest(double value, char* out) {
   char* at = out;
   if (exponent < -5 || exponent >= 16) {
     at = std::copy(static_cast<const char*>(scientific), e + 1, at);
-    return {out, std::to_chars(at, out + kNumberChars, exponent).ptr};
+    return std::to_chars(at, out + kNumberChars, exponent).ptr;
   }
   if (first != scientific) *at++ = '-';
   const std::string_view rest(std::min(first + 2, e), e);  // the digits behind the first one
   if (exponent < 0) {
     at = std::copy_n("0.0000", 1 - exponent, at);
     *at++ = *first;
-    return {out, std::ranges::copy(rest, at).out};
+    return std::ranges::copy(rest, at).out;
   }
   const size_t whole = std::min<size_t>(exponent, rest.size());
   *at++ = *first;
   at = std::fill_n(std::copy_n(rest.data(), whole, at), exponent - whole, '0');
   *at++ = '.';
-  return {out, std::ranges::copy(whole < rest.size() ? rest.substr(whole) : "0", at).out};
+  return std::ranges::copy(whole < rest.size() ? rest.substr(whole) : "0", at).out;
 }
 
-// For all scalars but strings.
-std::string_view FormatScalar(Node scalar, char* out) {
+// For all scalars but strings. `out` has room for kNumberChars.
+char* WriteLiteral(Node scalar, char* out) {
+  const auto write = [out](std::string_view word) { return std::ranges::copy(word, out).out; };
   switch (scalar.tag()) {
     case Tag::kInteger:
-      return resp::FormatInteger(scalar.integer(), out);
+      return std::to_chars(out, out + kNumberChars, scalar.integer()).ptr;
     case Tag::kUnsigned:
-      return resp::FormatUnsigned(scalar.large_integer(), out);
+      return std::to_chars(out, out + kNumberChars, scalar.large_integer()).ptr;
     case Tag::kDouble:
-      return FormatShortest(scalar.AsDouble(), out);
+      return WriteShortest(scalar.AsDouble(), out);
     case Tag::kTrue:
-      return "true";
+      return write("true");
     case Tag::kFalse:
-      return "false";
+      return write("false");
     default:
-      return "null";
+      return write("null");
   }
 }
 
 // A control character takes this much, and no packed byte takes more.
 constexpr size_t kMostCharsPerByte = 6;
 
-char* WriteEscaped(std::string_view text, char* out) {
+[[gnu::noinline]] char* WriteEscaped(std::string_view text, char* out) {
   for (;;) {
     const size_t plain = CountPlainBytes<false>(text);
     out = std::copy_n(text.data(), plain, out);
@@ -102,41 +103,57 @@ char* WriteEscaped(std::string_view text, char* out) {
   }
 }
 
+// Most strings are short and need no escapes, so they are tested and copied as whole words. That
+// reads up to kPaddingBytes behind the text, and writes as many behind the result.
+constexpr size_t kPaddingBytes = sizeof(uint64_t);
+
 char* WriteQuoted(std::string_view text, char* out) {
   *out++ = '"';
-  out = WriteEscaped(text, out);
+  size_t plain = 0;
+  for (size_t more = kPaddingBytes; more == kPaddingBytes && plain < text.size(); plain += more) {
+    const auto word = FixedAt<uint64_t>(text.data() + plain);
+    std::memcpy(out + plain, &word, sizeof(word));
+    more = PlainBytesIn<false>(word);
+  }
+  out = plain >= text.size() ? out + text.size() : WriteEscaped(text.substr(plain), out + plain);
   *out++ = '"';
   return out;
 }
 
 // Moves `value` to its end.
-char* WritePacked(const char*& value, char* out) {
-  const Tag tag = TagAt(value);
-  if (tag == Tag::kString) return WriteQuoted(TakeString(++value), out);
-  if (!IsPackedContainer(value)) {
-    const Node scalar(std::exchange(value, EndOf(value)));
-    if (tag == Tag::kInteger) return std::to_chars(out, out + kNumberChars, scalar.integer()).ptr;
-    char chars[kNumberChars];
-    return std::ranges::copy(FormatScalar(scalar, chars), out).out;
-  }
-  const char* const end = EndOf(value);
-  *out++ = tag == Tag::kObject ? '{' : '[';
-  for (value += kContainerHeaderBytes; value != end;) {
-    if (tag == Tag::kObject) {
-      out = WriteQuoted(TakeString(value), out);
+char* WriteScalar(const char*& value, char* out) {
+  if (TagAt(value) == Tag::kString) return WriteQuoted(TakeString(++value), out);
+  const Node scalar(std::exchange(value, EndOf(value)));
+  return WriteLiteral(scalar, out);
+}
+
+// Calls would cost more than the work on short values. So all is inlined but doubles and escapes.
+[[gnu::flatten]] char* WriteContainer(const char* container, char* out) {
+  const bool is_object = TagAt(container) == Tag::kObject;
+  const char* const end = EndOf(container);
+  *out++ = is_object ? '{' : '[';
+  for (const char* at = container + kContainerHeaderBytes; at != end;) {
+    if (is_object) {
+      out = WriteQuoted(TakeString(at), out);
       *out++ = ':';
     }
-    out = WritePacked(value, out);
-    if (value != end) *out++ = ',';
+    out = IsPackedContainer(at) ? WriteContainer(std::exchange(at, EndOf(at)), out)
+                                : WriteScalar(at, out);
+    if (at != end) *out++ = ',';
   }
-  *out++ = tag == Tag::kObject ? '}' : ']';
+  *out++ = is_object ? '}' : ']';
   return out;
 }
 
 // For a value of at most kMaxPackedBytes.
-void PrintShort(const char* value, std::string& out) {
+void PrintShort(std::string_view value, std::string& out) {
+  char padded[kMaxPackedBytes + kPaddingBytes];
+  std::fill_n(std::ranges::copy(value, padded).out, kPaddingBytes, '\0');
   char chars[kMaxPackedBytes * kMostCharsPerByte + kNumberChars];
-  out.append(chars, WritePacked(value, chars) - chars);
+  const char* at = padded;
+  const char* const end =
+      IsPackedContainer(at) ? WriteContainer(at, chars) : WriteScalar(at, chars);
+  out.append(chars, end - chars);
 }
 
 }  // namespace
@@ -155,7 +172,7 @@ bool Printer::PrintUpTo(size_t most_bytes, std::string& out) {
         open_.push_back({Children(value), value.kind() == Kind::kObject});
         out += open_.back().is_object ? '{' : '[';
       } else {
-        is_long ? PrintQuoted(value.text(), out) : PrintShort(value.bytes().data(), out);
+        is_long ? PrintQuoted(value.text(), out) : PrintShort(value.bytes(), out);
       }
     }
     if (open_.empty()) return false;
@@ -204,7 +221,7 @@ size_t QuotedBytes(std::string_view text) {
 size_t ScalarBytes(Node scalar) {
   if (scalar.tag() == Tag::kString) return QuotedBytes(scalar.text());
   char chars[kNumberChars];
-  return FormatScalar(scalar, chars).size();
+  return WriteLiteral(scalar, chars) - chars;
 }
 
 }  // namespace kvorum::store::json

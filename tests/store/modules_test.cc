@@ -78,6 +78,29 @@ TEST(Modules, AnOlderRuleForAllEventsCapturesTheirs) {
   EXPECT_EQ(store.RunLine("XLEN hashes"), "(integer) 1");
 }
 
+TEST(JsonStrings, KeepAnEscapeAtAnyPlaceOfAWord) {
+  const auto expect_same = [](const std::string& text) {
+    std::string value;
+    ASSERT_EQ(json::Parse(text, value), "");
+    EXPECT_EQ(json::TextOf(json::Node(value.data())), text);
+  };
+  for (const std::string_view middle : {"", "é", "\\\"", "\\\\", "\\n", "\\u0001"}) {
+    for (size_t before = 0; before < 18; ++before) {
+      for (size_t behind = 0; behind < 10; ++behind) {
+        const std::string text =
+            '"' + Repeated("a", before).append(middle).append(behind, 'b') + '"';
+        expect_same(text);
+        expect_same(std::string("{").append(text).append(":").append(text).append("}"));
+      }
+    }
+  }
+  // These have the longest texts among the values that are printed at once.
+  for (size_t count = 465; count < 485; ++count) {
+    expect_same('"' + Repeated("\\u0001", count) + '"');
+    expect_same('[' + Repeated("false,", count) + "\"a\"]");
+  }
+}
+
 TEST(JsonNumbers, PrintWithTheirShortestDigits) {
   Rng rng(1);
   for (int i = 0; i < 100'000; ++i) {
