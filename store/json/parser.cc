@@ -84,7 +84,8 @@ class TextParser {
     return may_repeat;
   }
 
-  void TakeContainer(bool is_object, size_t depth) {
+  // Calls would cost more than the work on short tokens, so they are inlined.
+  [[gnu::flatten]] void TakeContainer(bool is_object, size_t depth) {
     const char closer = is_object ? '}' : ']';
     const size_t begin = BeginContainer(out_, is_object ? Tag::kObject : Tag::kArray);
     extent_.depth = std::max(extent_.depth, depth);

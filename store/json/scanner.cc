@@ -62,10 +62,9 @@ void Scanner::TakeEscape(char quote, std::string& out) {
   PutCodePoint(out, 0x10000 + ((high - 0xD800) << 10) + (low - 0xDC00));
 }
 
-std::string_view Scanner::String(char quote, std::string& room) {
-  Skip(1);
-  room.clear();
-  for (const char* plain = rest_.data(); ok();) {
+[[gnu::noinline]] std::string_view Scanner::RestOfString(const char* plain, char quote,
+                                                         std::string& room) {
+  while (ok()) {
     Skip(CountPlainBytes<true>(rest_, quote));
     const std::string_view run(plain, rest_.data());
     if (Take(quote)) return room.empty() ? run : std::string_view(room.append(run));

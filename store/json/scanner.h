@@ -7,6 +7,8 @@
 #include <string>
 #include <string_view>
 
+#include "store/json/plain_bytes.h"
+
 namespace kvorum::store::json {
 
 class Scanner {
@@ -38,7 +40,13 @@ class Scanner {
 
   // The content of the string that begins here with `quote`. It is a view into the text, or into
   // `room`, which stays empty if the string has no escapes.
-  std::string_view String(char quote, std::string& room);
+  std::string_view String(char quote, std::string& room) {
+    Skip(1);
+    room.clear();
+    const std::string_view plain(rest_.data(), CountPlainBytes<true>(rest_, quote));
+    Skip(plain.size());
+    return Take(quote) ? plain : RestOfString(plain.data(), quote, room);
+  }
   // Packs a number, true, false or null.
   void Scalar(std::string& out);
 
@@ -49,6 +57,8 @@ class Scanner {
   [[nodiscard]] std::string Fault() const;
 
  private:
+  // The content from `plain` to here needs no change.
+  std::string_view RestOfString(const char* plain, char quote, std::string& room);
   void TakeEscape(char quote, std::string& out);
   char32_t TakeHex();
   void PackNumber(std::string& out);
