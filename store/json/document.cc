@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/json/document.h"
 
+#include <new>
 #include <tuple>
+#include <utility>
 
 #include "store/json/limits.h"
 #include "store/json/printer.h"
@@ -60,8 +62,14 @@ std::string Document::NameElement(std::string_view key, uint64_t number) {
   return element;
 }
 
+Document::SpreadState& Document::WritableSpread() {
+  if (spread_ == nullptr) spread_ = new (heap().Allocate(sizeof(SpreadState))) SpreadState();
+  return *spread_;
+}
+
 std::optional<uint64_t> Document::FindName(std::string_view key) const {
-  const PackedTree::Cursor found = names_.Find(key);
+  if (spread_ == nullptr) return std::nullopt;
+  const PackedTree::Cursor found = spread_->names.Find(key);
   if (found.AtEnd()) return std::nullopt;
   const char* at = (*found).data();
   TakeString(at);
@@ -70,13 +78,13 @@ std::optional<uint64_t> Document::FindName(std::string_view key) const {
 
 bool Document::AddName(std::string_view key, uint64_t number) {
   if (FindName(key)) return false;
-  names_.Add(heap(), key, NameElement(key, number));
+  WritableSpread().names.Add(heap(), key, NameElement(key, number));
   return true;
 }
 
 // The first part begins with the count of numbers.
 uint64_t Document::Save(uint64_t from, size_t budget, std::string& out) const {
-  if (from == 0) PutVarint(out, containers_);
+  if (from == 0) PutVarint(out, containers());
   return SaveTree(items_, from, budget, out);
 }
 
@@ -84,8 +92,9 @@ bool Document::Load(std::string_view part) {
   std::optional<Item> last;
   if (empty()) {
     Reader in(part);
-    containers_ = in.Varint();
-    if (!in.ok() || containers_ > UINT64_MAX / 8) return false;
+    const uint64_t numbers = in.Varint();
+    if (!in.ok() || numbers > UINT64_MAX / 8) return false;
+    if (numbers != containers()) WritableSpread().containers = numbers;
     part = in.Take(in.remaining());
   } else {
     PackedTree::Cursor end = items_.At(SIZE_MAX);
@@ -119,7 +128,7 @@ bool Document::LoadItem(std::string_view element, std::optional<Item>& last) {
   if (TagAt(value.data()) == Tag::kSpread) {
     Reader reference(value.substr(1));
     const uint64_t number = reference.Varint();
-    if (!reference.Done() || number / 2 <= item.container / 2 || number / 2 > containers_ ||
+    if (!reference.Done() || number / 2 <= item.container / 2 || number / 2 > containers() ||
         *depth == kMaxDepth || !AddName(DepthKey(number), *depth + 1))
       return false;
   } else {
@@ -143,15 +152,17 @@ void Document::Count(const Extent& extent, int sign) {
 void Document::ShareTo(Document& copy) {
   copy.FreeTrees();
   copy.items_ = items_.Share(heap());
-  copy.names_ = names_.Share(heap());
-  copy.containers_ = containers_;
+  if (spread_ != nullptr)
+    copy.WritableSpread() = {spread_->names.Share(heap()), spread_->containers};
   copy.text_bytes_ = text_bytes_;
   copy.values_ = values_;
 }
 
 void Document::FreeTrees() {
   items_.Free(heap());
-  names_.Free(heap());
+  if (spread_ == nullptr) return;
+  spread_->names.Free(heap());
+  heap().Free(std::exchange(spread_, nullptr), sizeof(SpreadState));
 }
 
 }  // namespace kvorum::store::json

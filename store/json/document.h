@@ -57,8 +57,6 @@ class Document final : public CollectionOf<Document> {
  public:
   static constexpr Type kType{7};
 
-  Document() { names_.LoadOrder(/*hashed=*/true); }
-
   [[nodiscard]] Node root() const { return Node(Item::Of(*items_.Begin()).value, this); }
   [[nodiscard]] Node At(Places places) const;
   [[nodiscard]] uint64_t text_bytes() const { return text_bytes_; }
@@ -86,13 +84,14 @@ class Document final : public CollectionOf<Document> {
   [[nodiscard]] size_t size() const override { return items_.size(); }
   [[nodiscard]] bool empty() const override { return items_.empty(); }
   [[nodiscard]] size_t MemoryBytes() const override {
-    return sizeof(*this) + items_.MemoryBytes() + names_.MemoryBytes();
+    return sizeof(*this) + items_.MemoryBytes() +
+           (spread_ == nullptr ? 0 : sizeof(SpreadState) + spread_->names.MemoryBytes());
   }
   [[nodiscard]] size_t DataBytes() const override {
     return Extent{text_bytes_, values_}.DataBytes();
   }
   [[nodiscard]] uint64_t Fingerprint() const override {
-    return items_.Fingerprint(PackedTree::kSequence) + containers_;
+    return items_.Fingerprint(PackedTree::kSequence) + containers();
   }
   uint64_t Save(uint64_t from, size_t budget, std::string& out) const override;
   bool Load(std::string_view part) override;
@@ -103,7 +102,10 @@ class Document final : public CollectionOf<Document> {
   // `copy` may have had other content.
   void ShareTo(Document& copy);
   void FreeTrees();
-  [[nodiscard]] TreeList trees() override { return {&items_, names_.tree_to_compact()}; }
+  [[nodiscard]] TreeList trees() override {
+    if (spread_ == nullptr) return {&items_};
+    return {&items_, spread_->names.tree_to_compact()};
+  }
 
  private:
   class Spreader;
@@ -115,12 +117,23 @@ class Document final : public CollectionOf<Document> {
     return TakeString(at);
   }
   using Names = NameTree<KeyOfName>;
+  // Most documents have no spread container, so this is a block of its own.
+  struct SpreadState {
+    Names names{PackedTree(), /*hashed=*/true};
+    uint64_t containers = 0;  // so many numbers were given out
+  };
+  // Creates the block if the document has none.
+  SpreadState& WritableSpread();
+  [[nodiscard]] uint64_t containers() const { return spread_ == nullptr ? 0 : spread_->containers; }
+
   static std::string MemberKey(uint64_t container, std::string_view name);
   static std::string DepthKey(uint64_t container);
   static std::string NameElement(std::string_view key, uint64_t number);
   [[nodiscard]] std::optional<uint64_t> FindName(std::string_view key) const;
   // False: the key is there already.
   bool AddName(std::string_view key, uint64_t number);
+  // The key must be there.
+  void EraseName(std::string_view key) { spread_->names.Erase(heap(), spread_->names.Find(key)); }
 
   bool LoadItem(std::string_view element, std::optional<Item>& last);
 
@@ -138,8 +151,7 @@ class Document final : public CollectionOf<Document> {
   void Count(const Extent& extent, int sign);
 
   PackedTree items_;
-  [[no_unique_address]] Names names_;
-  uint64_t containers_ = 0;  // so many numbers were given out
+  SpreadState* spread_ = nullptr;
   uint32_t text_bytes_ = 0;
   uint32_t values_ = 0;
 };

@@ -22,7 +22,7 @@ class Document::Spreader {
   void PutValue(std::string_view value, size_t depth, std::string& element) {
     if (!IsLarge(value)) return (void)element.append(value);
     const uint64_t number =
-        2 * ++document_.containers_ + (TagAt(value.data()) == Tag::kObject ? 1 : 0);
+        2 * ++document_.WritableSpread().containers + (TagAt(value.data()) == Tag::kObject ? 1 : 0);
     waiting_.push_back({value.data(), number, depth + 1});
     AddName(DepthKey(number), depth + 1);
     PutTag(element, Tag::kSpread);
@@ -72,7 +72,7 @@ class Document::Spreader {
   };
 
   void AddName(std::string_view key, uint64_t number) {
-    if (!document_.names_.empty()) return (void)document_.AddName(key, number);
+    if (!document_.spread_->names.empty()) return (void)document_.AddName(key, number);
     new_names_.push_back({Names::HashOf(key), name_bytes_.size()});
     PutString(name_bytes_, key);
     PutVarint(name_bytes_, number);
@@ -95,7 +95,7 @@ class Document::Spreader {
       TakeVarint(end);
       builder.Add({begin, end});
     }
-    document_.names_ = Names(builder.Finish(), /*hashed=*/true);
+    document_.spread_->names = Names(builder.Finish(), /*hashed=*/true);
   }
 
   Document& document_;
@@ -155,7 +155,7 @@ void Document::Rewrite(const Spot& spot, std::string_view old_bytes, std::string
 }
 
 void Document::Assign(std::string_view value, const Extent& extent) {
-  containers_ = text_bytes_ = values_ = 0;
+  text_bytes_ = values_ = 0;
   Count(extent, 1);
   FreeTrees();
   std::string element;
@@ -270,8 +270,7 @@ void Document::EraseItems(uint64_t container, uint64_t place, uint64_t count, Pl
   const size_t rank = items_.RankOf(at);
   for (uint64_t left = count; left > 0; --left, at.Next()) {
     const Item item = Item::Of(*at);
-    if (IsObjectNumber(container))
-      names_.Erase(heap(), names_.Find(MemberKey(container, item.name)));
+    if (IsObjectNumber(container)) EraseName(MemberKey(container, item.name));
     if (const Node value(item.value); value.is_spread()) orphans.push_back(value.container());
   }
   if (count > 0) items_.EraseRange(heap(), PackedTree::kSequence, rank, count);
@@ -282,7 +281,7 @@ void Document::EraseContainers(PlaceList orphans) {
     const uint64_t container = orphans.back();
     orphans.pop_back();
     EraseItems(container, 0, SizeOf(container), orphans);
-    names_.Erase(heap(), names_.Find(DepthKey(container)));
+    EraseName(DepthKey(container));
   }
 }
 
