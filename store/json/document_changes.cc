@@ -157,9 +157,12 @@ void Document::Rewrite(const Spot& spot, std::string_view old_bytes, std::string
 void Document::Assign(std::string_view value, const Extent& extent) {
   text_bytes_ = values_ = 0;
   Count(extent, 1);
-  FreeTrees();
   std::string element;
   Item().PutHead(element);
+  const bool has_one_item = !empty() && spread_ == nullptr;
+  if (has_one_item && !Spreader::IsLarge(value))
+    return items_.Replace(heap(), PackedTree::kSequence, items_.Begin(), element.append(value));
+  FreeTrees();
   if (!Spreader::IsLarge(value))
     return items_.Append(heap(), PackedTree::kSequence, element.append(value));
   Spreader spreader(*this);
