@@ -3,8 +3,9 @@
 """The CPU time and the memory of JSON documents and Bloom filters, on one node with pipelines.
 
 With --redis and --modules, the figures are relative to a Redis without persistence that has loaded those files.
-Both get the same number of requests of each load in turn. The second table changes one member of a small and
-of a large document on Kvorum, also while snapshots follow each other.
+Both get the same number of requests of each load in turn. The rows for SET and GET show what a request of that
+size costs without the type's work; on Kvorum, a write's cost includes the Raft log. The second table changes one
+member of a small and of a large document on Kvorum, also while snapshots follow each other.
 """
 import argparse
 import contextlib
@@ -50,6 +51,14 @@ LOADS = (
     Load("`JSON.GET` of them", "JSON.GET #", 1000, 6000, 4),
     Load("`BF.ADD` to a filter for 10 million", "BF.ADD filter #", 10**9, 500_000),
     Load("`BF.EXISTS` in it", "BF.EXISTS filter #", 10**9, 500_000),
+)
+# These get servers of their own, so that they overwrite no documents.
+STRING_LOADS = (
+    Load("`SET` of 150 bytes", f"SET # {SMALL}", 100_000, 300_000),
+    Load("`GET` of them", "GET #", 100_000, 300_000),
+    Load("`SET` of 20 KB", f"SET # {MEDIUM}", 1000, 6000, 4),
+    Load("`GET` of them", "GET #", 1000, 6000, 4),
+    Load("`SET` with the arguments of `BF.ADD`", "SET filter #", 10**9, 500_000),
 )
 
 
@@ -144,11 +153,15 @@ def main() -> None:
     if options.modules:
         loads = [word for file in options.modules for word in ("--loadmodule", os.path.abspath(file))]
         starts.insert(0, redis([options.redis], *loads))
+    bench = Bench(options)
+    print("| | Redis with the modules | Kvorum, 1 node | relative |\n|---|---|---|---|" if options.modules
+          else "| | Kvorum, 1 node |\n|---|---|")
     with contextlib.ExitStack() as stack:
         systems = [stack.enter_context(contextlib.closing(start(options.folder))) for start in starts]
-        bench = Bench(options)
-        print("| | Redis with the modules | Kvorum, 1 node | relative |\n|---|---|---|---|" if options.modules
-              else "| | Kvorum, 1 node |\n|---|---|")
+        for load in STRING_LOADS:
+            print(row(load.title, bench.times(systems, load), "µs"), flush=True)
+    with contextlib.ExitStack() as stack:
+        systems = [stack.enter_context(contextlib.closing(start(options.folder))) for start in starts]
         print(row("memory of a document of 130 bytes, among a million", [*map(bench.bytes_per_document, systems)], "B"))
         for system in systems:
             tell(system, "FLUSHALL")
