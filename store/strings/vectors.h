@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Loops over many bytes, 32 at a time. Each loop is written once, with the compiler's vector types.
-// The compiler makes SSE2 of it on plain x86-64 and NEON on Arm. Inside WithWidestVectors it makes
-// a second copy for AVX2. All copies compute with integers, so they give the same result.
-//
-// The attribute target_clones would choose the copy while the program is loaded, before a sanitizer
-// is ready for code to run.
+// All copies that WithWidestVectors makes compute with integers, so they give the same result.
 #pragma once
 
 #include <bit>
@@ -15,28 +11,13 @@
 #include <string_view>
 
 #include "base/prefetch.h"
+#include "base/widest_vectors.h"
 
 namespace kvorum::store {
 
 // Vectors are passed by reference, because the two copies would pass values differently.
 using WordVector = uint64_t __attribute__((vector_size(32)));
 inline constexpr size_t kVectorBytes = sizeof(WordVector);
-
-#if defined(__x86_64__)
-template <class Loop>
-[[gnu::target("avx2,popcnt"), gnu::flatten]] auto WithAvx2(const Loop& loop) {
-  return loop();
-}
-#endif
-
-// Returns loop(), with the best instructions that this processor has.
-template <class Loop>
-auto WithWidestVectors(const Loop& loop) {
-#if defined(__x86_64__)
-  if (__builtin_cpu_supports("avx2")) return WithAvx2(loop);
-#endif
-  return loop();
-}
 
 // Adds 2^kLevel vectors to 256 binary counters, one for each bit of a vector. digits[i] has digit i
 // of all counters. `carry` gets what overflows from digit kLevel - 1.
