@@ -45,7 +45,7 @@ RUN for name in kvorum redis valkey; do \
  && apt-get update \
  && apt-get install -y --no-install-recommends \
       'libabsl2*' libisal2 libjemalloc2 liblz4-1 libprometheus-cpp-core1.0 'libspdlog1*' libssl3 libxxhash0 \
-      redis-tools \
+      libstemmer0d 'libutf8proc[0-9]' redis-tools \
  && rm -rf /var/lib/apt/lists/* /var/lib/redis \
  && ln -s docker-entrypoint.sh /usr/local/bin/redis-server \
  && ln -s docker-entrypoint.sh /usr/local/bin/valkey-server \

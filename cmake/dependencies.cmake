@@ -28,6 +28,11 @@ kvorum_need(LZ4_FOUND LZ4 liblz4-dev)
 pkg_check_modules(ISAL QUIET IMPORTED_TARGET libisal)
 kvorum_need(ISAL_FOUND ISA-L libisal-dev)
 
+pkg_check_modules(UTF8PROC QUIET IMPORTED_TARGET libutf8proc)
+kvorum_need(UTF8PROC_FOUND utf8proc libutf8proc-dev)
+find_library(STEMMER_LIBRARY stemmer)
+kvorum_need(STEMMER_LIBRARY "Snowball's libstemmer" libstemmer-dev)
+
 find_package(OpenSSL 3.0 QUIET COMPONENTS Crypto SSL)
 kvorum_need(OPENSSL_FOUND "OpenSSL 3" libssl-dev)
 

@@ -37,7 +37,7 @@ jobs:
             packages: >-
               dnf install -y abseil-cpp-devel boost-devel civetweb-devel cmake gawk gcc-c++ isa-l-devel
               jemalloc-devel libcurl-devel lz4-devel make openssl-devel prometheus-cpp-devel spdlog-devel
-              xxhash-devel zlib-devel
+              libstemmer-devel utf8proc-devel xxhash-devel zlib-devel
     steps:
       - uses: actions/checkout@v4
       - run: ${{ matrix.packages }}

@@ -11,7 +11,7 @@ from pathlib import Path
 SUITES = {"12": "bookworm", "13": "trixie"}
 GUEST_PACKAGES = ("linux-image-amd64", "systemd-sysv", "dbus", "qemu-guest-agent", "docker.io", "apparmor",
                   "iproute2", "procps", "redis-tools", "libabsl20220623", "libisal2", "libjemalloc2",
-                  "libprometheus-cpp-core1.0", "libspdlog1.10")
+                  "libprometheus-cpp-core1.0", "libspdlog1.10", "libstemmer0d", "libutf8proc2")
 GUEST_FILES = {
     "etc/hostname": "guest\n",
     "etc/hosts": "127.0.0.1 localhost\n127.0.1.1 guest\n",
