@@ -76,6 +76,10 @@ function(kvorum_group_sources target)
     if(KVORUM_COLD_SOURCES AND NOT KVORUM_PROFILE AND source MATCHES "${KVORUM_COLD_SOURCES}")
       set(kind cold)
     endif()
+    # It may also keep a large feature apart, so that an edit there compiles nothing else.
+    if(KVORUM_APART_SOURCES AND source MATCHES "${KVORUM_APART_SOURCES}")
+      set(kind apart)
+    endif()
     # The first unit that has room, and none of these names.
     foreach(number RANGE ${count})
       set(unit ${kind}${number})

@@ -22,7 +22,7 @@ uint64_t WantedRoom(uint64_t min_free, uint64_t snapshot) {
 
 // The old data will compress as it did last time, but what was written since then may not at all.
 uint64_t DiskRoom::NextSnapshotBytes(uint64_t logged) const {
-  const uint64_t memory = std::max<uint64_t>(machine_.MemoryBytes(), running_ ? memory_begun_ : 0);
+  const uint64_t memory = std::max<uint64_t>(machine_.StoredBytes(), running_ ? memory_begun_ : 0);
   if (newest_ == 0 || memory_then_ == 0) return memory;
   const double grown = static_cast<double>(memory) / static_cast<double>(memory_then_);
   const auto scaled = static_cast<uint64_t>(static_cast<double>(newest_) * std::max(grown, 1.0));
@@ -31,7 +31,7 @@ uint64_t DiskRoom::NextSnapshotBytes(uint64_t logged) const {
 
 // After large deletions, the rest of the data may compress better than the whole did.
 bool DiskRoom::NextSnapshotMayFitInto(uint64_t bytes) const {
-  const uint64_t memory = machine_.MemoryBytes();
+  const uint64_t memory = machine_.StoredBytes();
   if (newest_ == 0 || memory_then_ == 0) return memory <= bytes;
   const double share = static_cast<double>(memory) / static_cast<double>(memory_then_);
   return share < 0.75 || static_cast<double>(newest_) * share <= static_cast<double>(bytes);

@@ -42,7 +42,7 @@ class DiskRoom {
       : machine_(machine),
         snapshots_(snapshots),
         background_(background),
-        memory_then_(machine.MemoryBytes()) {}
+        memory_then_(machine.StoredBytes()) {}
 
   struct Demand {
     uint64_t min_free = 0;
@@ -68,7 +68,7 @@ class DiskRoom {
     return !looking_ && (is_growing_ || (wrote_ > min_free_ / 8 && Left() < 2 * wanted_));
   }
   // A new snapshot begins, of the machine as it is now.
-  void SnapshotBegins() { memory_begun_ = machine_.MemoryBytes(); }
+  void SnapshotBegins() { memory_begun_ = machine_.StoredBytes(); }
   // That snapshot is now the newest.
   void SnapshotEnds() {
     memory_then_ = memory_begun_;

@@ -70,7 +70,7 @@ class LogCut {
     return static_cast<Micros>(member_.stats.apply_us.SumUs()) - work_saved_us_;
   }
   [[nodiscard]] Micros SnapshotTakes() const {
-    return static_cast<Micros>(member_.machine.MemoryBytes() / kSnapshotBytesPerUs);
+    return static_cast<Micros>(member_.machine.StoredBytes() / kSnapshotBytesPerUs);
   }
   // On the disk, of the applied entries after the newest snapshot.
   [[nodiscard]] uint64_t log_bytes() const { return log_bytes_; }

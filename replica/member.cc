@@ -157,7 +157,7 @@ void Member::LookAtDisk(uint64_t min_free, std::function<void()> seen) {
 }
 
 LogFacts Member::FactsOfLog() const {
-  return {.data_bytes = machine_.MemoryBytes(),
+  return {.data_bytes = machine_.StoredBytes(),
           .disk_budget = disk_room_.log_budget(),
           .disk_is_short = disk_room_.is_short(),
           .may_roll_back = machine_.feature_level() < store::kLongLogLevel,

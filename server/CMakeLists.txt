@@ -13,7 +13,7 @@ add_subdirectory(net)
 add_subdirectory(tool)
 
 kvorum_library(server COLD HEADERS kvorum_node_headers
-  SOURCES archive_service.cc crash_loop_guard.cc crash_report.cc exporter.cc group_metrics.cc health_metrics.cc log_metrics.cc
+  SOURCES archive_service.cc crash_loop_guard.cc crash_report.cc exporter.cc group_metrics.cc health_metrics.cc log_metrics.cc search_metrics.cc
     health.cc run.cc start.cc startup_log.cc status_page.cc tls_service.cc undo_service.cc
   LINK kvorum_archive kvorum_commands kvorum_net kvorum_metrics)
 

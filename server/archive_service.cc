@@ -158,7 +158,7 @@ void ArchiveService::Tend() {
                   .max_age_ms = UnixMs{config_.archive_max_age_s} * 1000,
                   .max_bytes = config_.archive_max_bytes,
                   .leave_free = config_.min_free_disk_bytes +
-                                2 * (config_.snapshot_log_bytes + node_->machine().MemoryBytes()),
+                                2 * (config_.snapshot_log_bytes + node_->machine().StoredBytes()),
                   .leads = member.core().IsLeader(),
                   .timeline = node_->machine().timeline(),
                   .level_may_rise = node_->machine().feature_level() < store::kTimelineLevel &&

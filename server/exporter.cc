@@ -262,8 +262,11 @@ void Exporter::AddData() {
   catalog_.Add("kvorum_expiring_keys", "Keys with a TTL.", expiring_keys_);
   catalog_.Add("kvorum_expiry_held", "1 if expiry is paused until RAFT RESUME-EXPIRY.",
                expiry_held_);
-  catalog_.Add("kvorum_store_bytes",
-               "Memory of keys, values and hash tables, without allocator overhead.", store_bytes_);
+  catalog_.Add(
+      "kvorum_store_bytes",
+      "Memory of keys, values, hash tables and search indexes, without allocator overhead.",
+      store_bytes_);
+  search_.AddSeries(catalog_);
   const NodeCounters& stats = node_.stats().count();
   catalog_.Add("kvorum_expired_keys_total",
                "Keys removed because their TTL ended. Only the leader counts them.",
@@ -485,6 +488,7 @@ void Exporter::Publish(const Diagnosis& diagnosis) {
   feature_level_.Set(machine.feature_level());
   feature_level_supported_.Set(machine.options().level_known);
   store_bytes_.Set(signed_value(machine.MemoryBytes()));
+  search_.Publish(store::search::SummaryOf(machine.search()));
   size_t keys = 0;
   size_t expiring = 0;
   for (int db = 0; db < store::kDatabases; ++db) {

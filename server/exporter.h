@@ -26,6 +26,7 @@
 #include "server/net/reactor_watch.h"
 #include "server/net/wal_thread.h"
 #include "server/node/node.h"
+#include "server/search_metrics.h"
 #include "server/status_page.h"
 #include "server/tls_service.h"
 
@@ -97,6 +98,7 @@ class Exporter {
   Gauge proposals_pending_;
   Gauge uncommitted_bytes_;
   LogMetrics log_{node_.member()};
+  SearchMetrics search_;
   Gauge feature_level_;
   Gauge feature_level_supported_;
   Gauge election_timeout_us_;

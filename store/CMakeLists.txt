@@ -1,5 +1,6 @@
 list(APPEND KVORUM_COMMON_NAMES AddPacked CheckFlush Unpack kSubcommands)
 set(KVORUM_HOT_SOURCES "^(keyspace/|command/call|entry/envelope|machine|strings/strings)")
+set(KVORUM_APART_SOURCES "^search/")
 kvorum_library(store
   SOURCES
     bloom/bloom_type.cc
@@ -99,6 +100,7 @@ kvorum_library(store
     keyspace/glob.cc
     keyspace/group_state.cc
     keyspace/stamped_items.cc
+    keyspace/index_definitions.cc
     keyspace/keys_ahead.cc
     keyspace/keyspace.cc
     keyspace/newcomers.cc
@@ -156,6 +158,33 @@ kvorum_library(store
     rdb/listpack.cc
     rdb/packed_entries.cc
     rdb/rdb.cc
+    search/aggregate_commands.cc
+    search/candidates.cc
+    search/clause_parser.cc
+    search/definition_commands.cc
+    search/dictionary.cc
+    search/engine.cc
+    search/expansion.cc
+    search/expression.cc
+    search/index.cc
+    search/info_commands.cc
+    search/matcher.cc
+    search/patterns.cc
+    search/pipeline.cc
+    search/property.cc
+    search/query_parser.cc
+    search/ranking.cc
+    search/run.cc
+    search/scan.cc
+    search/schema.cc
+    search/search_command.cc
+    search/source.cc
+    search/stages.cc
+    search/status.cc
+    search/value.cc
+    search/vector_codes.cc
+    search/vectors.cc
+    search/words.cc
     sets/rdb_set.cc
     sets/set_algebra.cc
     sets/set_builder.cc
@@ -237,7 +266,9 @@ kvorum_library(store
     absl::flat_hash_set
     absl::function_ref
     absl::inlined_vector
+    PkgConfig::UTF8PROC
     PkgConfig::XXHASH
+    ${STEMMER_LIBRARY}
     OpenSSL::Crypto
     kvorum_lua)
 kvorum_inline_more(kvorum_store)

@@ -10,6 +10,7 @@
 #include "store/geo/geo_tables.h"
 #include "store/keys/key_tables.h"
 #include "store/lua/lua_tables.h"
+#include "store/search/search_tables.h"
 
 namespace kvorum::store {
 
@@ -24,6 +25,7 @@ std::span<const std::span<const CommandRow>> StoreFamilies() {
     add(kKeyTables);
     add(kGeoTables);
     add(kLuaTables);
+    add(search::kTables);
     all.insert(all.end(), {ReplicaOfCommands(), CaptureCommands()});
     return all;
   }();

@@ -16,6 +16,7 @@
 #include "server/node/session/statistics.h"
 #include "server/node/topology/rejoin.h"
 #include "server/node/topology/shard_gossip.h"
+#include "store/search/status.h"
 
 namespace kvorum::server {
 namespace {
@@ -45,6 +46,9 @@ void CheckReadiness(const Node& node, Findings& found) {
   } else if (node.IsWarmingUp() && !core.IsLeader()) {
     // A rolling restart must not stop the members that still know them.
     found.push_back({Problem::kCatchingUp, "copying the ages of keys"});
+  } else if (!core.IsLeader() && store::search::SummaryOf(node.machine().search()).is_starting) {
+    // Otherwise it could restart every node before any index is built.
+    found.push_back({Problem::kCatchingUp, "building search indexes"});
   }
   if (member.lag().is_severe())
     found.push_back({Problem::kBehind, std::string(NameOf(member.lag().cause()))});

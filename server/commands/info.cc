@@ -28,6 +28,7 @@
 #include "server/node/session/sessions.h"
 #include "server/node/session/statistics.h"
 #include "server/node/topology/slot_ownership.h"
+#include "store/search/status.h"
 
 namespace kvorum::server {
 namespace {
@@ -524,10 +525,25 @@ void Tls(const Scene& scene, Lines& lines) {
 }
 
 void Modules(const Scene& scene, Lines& lines) {
-  for (const std::string_view name : ModuleNames(scene.node)) {
-    lines.Add("module", "name=" + std::string(name) + ",ver=" + std::to_string(kModuleVersion) +
+  for (const store::GroupRow& group : ModulesOf(scene.node)) {
+    lines.Add("module", "name=" + std::string(group.module) +
+                            ",ver=" + std::to_string(group.module_version) +
                             ",api=1,filters=0,usedby=[],using=[],options=[]");
   }
+}
+
+void Search(const Scene& scene, Lines& lines) {
+  const store::search::Summary all = store::search::SummaryOf(scene.node.machine().search());
+  lines.Add("search_number_of_indexes", all.indexes);
+  lines.Add("search_documents", all.documents);
+  lines.Add("search_indexing_failures", all.failures);
+  lines.Add("search_used_memory_indexes", all.bytes);
+  lines.Add("search_used_memory_queries", all.query_bytes);
+  lines.Add("search_backfills", all.backfills);
+  lines.Add("search_backfill_percent", static_cast<size_t>(100 * all.progress));
+  lines.Add("search_indexes_without_memory", all.without_memory);
+  lines.Add("search_running_queries", all.queries);
+  lines.Add("search_cursors", all.cursors);
 }
 
 struct Section {
@@ -546,6 +562,7 @@ constexpr Section kSections[] = {
     {"replication", "Replication", true, Replication},
     {"cpu", "CPU", true, Cpu},
     {"modules", "Modules", true, Modules},
+    {"search", "Search", true, Search},
     {"commandstats", "Commandstats", false, EachCommand<AddCommandStats>},
     {"errorstats", "Errorstats", true, Errorstats},
     {"latencystats", "Latencystats", false, EachCommand<AddLatencyStats>},
@@ -578,7 +595,8 @@ std::string InfoText(const Node& node, const Session& client,
   Lines lines;
   for (const Section& section : kSections) {
     if (!Wanted(section, sections)) continue;
-    if (section.write == Modules && !node.machine().settings().has_modules()) continue;
+    const bool needs_modules = section.write == Modules || section.write == Search;
+    if (needs_modules && !node.machine().settings().has_modules()) continue;
     lines.Title(section.title);
     section.write(scene, lines);
   }

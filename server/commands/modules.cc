@@ -7,23 +7,22 @@
 
 namespace kvorum::server {
 
-std::vector<std::string_view> ModuleNames(const Node& node) {
-  std::vector<std::string_view> names;
+std::vector<store::GroupRow> ModulesOf(const Node& node) {
+  std::vector<store::GroupRow> modules;
   for (const store::GroupRow& group : store::kCommandGroups) {
-    if (!group.module.empty() && node.machine().settings().has_modules())
-      names.push_back(group.module);
+    if (!group.module.empty() && node.machine().settings().has_modules()) modules.push_back(group);
   }
-  return names;
+  return modules;
 }
 
 void ReplyModules(const Node& node, resp::Reply& reply) {
-  const std::vector<std::string_view> names = ModuleNames(node);
-  reply.Array(names.size());
-  for (const std::string_view name : names) {
+  const std::vector<store::GroupRow> modules = ModulesOf(node);
+  reply.Array(modules.size());
+  for (const store::GroupRow& group : modules) {
     reply.Map(4);
-    for (const std::string_view word : {std::string_view("name"), name}) reply.Bulk(word);
+    for (const std::string_view word : {std::string_view("name"), group.module}) reply.Bulk(word);
     reply.Bulk("ver");
-    reply.Integer(kModuleVersion);
+    reply.Integer(group.module_version);
     for (const std::string_view word : {"path", "", "args"}) reply.Bulk(word);
     reply.Array(0);
   }

@@ -11,11 +11,8 @@
 
 namespace kvorum::server {
 
-// The version of the modules of Redis 8.0.
-inline constexpr int kModuleVersion = 80'000;
-
 // None while builtin-modules is off.
-[[nodiscard]] std::vector<std::string_view> ModuleNames(const Node& node);
+[[nodiscard]] std::vector<store::GroupRow> ModulesOf(const Node& node);
 // For MODULE LIST and HELLO.
 void ReplyModules(const Node& node, resp::Reply& reply);
 // An older shard would ignore the setting, and refuse users with the new ACL categories.

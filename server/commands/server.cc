@@ -146,9 +146,9 @@ constexpr CommandRow kModuleRows[] = {
     {.name = "module|list",
      .arity = 2,
      .flags = store::kFlagAdmin | store::kFlagNoScript,
-     .docs =
-         {"Lists the built-in JSON and Bloom filter commands under the names of Redis's modules.",
-          "4.0.0", "server", "O(1)"},
+     .docs = {"Lists the built-in JSON, Bloom filter and search commands under the names of "
+              "Redis's modules.",
+              "4.0.0", "server", "O(1)"},
      .tips = "nondeterministic_output_order",
      .local = ModuleList},
     {.name = "module|help",

@@ -141,7 +141,7 @@ struct Config {
   uint64_t acllog_max_len = 128;
   // No directive: the rules of user_lines or aclfile by name (server/config/user_files.h).
   std::map<std::string, std::string> users;
-  // The same with the rules for @json and @bloom. They count once builtin-modules is on.
+  // The same with the rules for @json and its like. They count once builtin-modules is on.
   std::map<std::string, std::string> users_with_modules;
   bool has_module_categories = false;
 

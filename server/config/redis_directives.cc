@@ -295,13 +295,15 @@ constexpr Row kRows[] = {
      "",
      kLines,
      {Fate::kDiffers,
-      "no file is loaded. JSON and Bloom filters are built in (builtin-modules), and the commands "
+      "no file is loaded. JSON, Bloom filters and search are built in (builtin-modules), and the "
+      "commands "
       "of other modules are unknown"}},
     {"loadmodule-ex",
      "",
      kLines,
      {Fate::kDiffers,
-      "no file is loaded. JSON and Bloom filters are built in (builtin-modules), and the commands "
+      "no file is loaded. JSON, Bloom filters and search are built in (builtin-modules), and the "
+      "commands "
       "of other modules are unknown"}},
     {"min-replicas-to-write",
      "0",

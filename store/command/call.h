@@ -25,12 +25,17 @@
 #include "store/command/errors.h"
 #include "store/command/inner_calls.h"
 #include "store/command/read_feed.h"
+#include "store/command/sliced_read.h"
 #include "store/keyspace/key_events.h"
 #include "store/keyspace/keys_ahead.h"
 #include "store/keyspace/keyspace.h"
 #include "store/keyspace/machine_stats.h"
 
 namespace kvorum::store {
+
+namespace search {
+class Engine;
+}
 
 // A collection while a command changes it (Call::Edit). When the change ends, its memory is
 // counted, and an empty collection is removed. At most one change at a time for each key.
@@ -86,6 +91,9 @@ class Call {
     // Scripts may not call a command that would miss the keys of other shards.
     bool refuses_partial = false;
     bool accepts_stale = false;  // a read whose state may be older than the shard's
+    search::Engine* search = nullptr;
+    // For a row with kFlagSliced. Null: it must finish in one call.
+    std::unique_ptr<SlicedRead>* sliced = nullptr;
   };
   // Where and when this command runs.
   struct Scene {

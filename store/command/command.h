@@ -171,6 +171,8 @@ enum CommandFlag : uint64_t {
   // An import may divide the command among shards, although it has no `merge`. A master sends it
   // only if it has succeeded.
   kFlagImportDivides = uint64_t{1} << 44,
+  // A read that may continue across log entries (store/command/sliced_read.h).
+  kFlagSliced = uint64_t{1} << 45,
 };
 
 // The things that a request touches beside its keys. A user needs the right for them, too.

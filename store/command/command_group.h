@@ -33,6 +33,7 @@ enum class Topic : uint8_t {
   kTransactions,
   kJson,
   kBloom,
+  kSearch,
 };
 
 struct GroupRow {
@@ -41,6 +42,8 @@ struct GroupRow {
   std::string_view category = {};  // of ACL rules
   // The name of Redis's module with these commands. They exist once builtin-modules is on.
   std::string_view module = {};
+  // Libraries choose their commands by it. The default is that of Redis 8.0.
+  int module_version = 80'000;
 };
 
 inline constexpr GroupRow kCommandGroups[] = {
@@ -65,6 +68,7 @@ inline constexpr GroupRow kCommandGroups[] = {
     {Topic::kTransactions, "transactions", "@transaction"},
     {Topic::kJson, "json", "@json", "ReJSON"},
     {Topic::kBloom, "bf", "@bloom", "bf"},
+    {Topic::kSearch, "search", "@search", "search", 21'000},
 };
 
 consteval bool GroupsAreInOrder() {

@@ -195,8 +195,14 @@ enum class Opcode : uint16_t {
   kBfMadd = 181,
   kBfInsert = 182,
   kBfLoadchunk = 183,
+  kFtCreate = 184,
+  kFtAlter = 185,
+  kFtDropindex = 186,
+  kFtAliasadd = 187,
+  kFtAliasupdate = 188,
+  kFtAliasdel = 189,
 };
 
-inline constexpr uint16_t kOpcodeEnd = 184;  // one past the last
+inline constexpr uint16_t kOpcodeEnd = 190;  // one past the last
 
 }  // namespace kvorum::store

@@ -41,6 +41,7 @@ void DropDatabase(Call& call, size_t number) {
   if (keys > 0) call.Charge(price::Walks(kSlots));
   NoteFlush(call.stats(), number, keys);
   call.WritableKeyspace().Drop(number);
+  if (number == 0) call.WritableKeyspace().EditIndexes() = {};
   call.WritableKeyspace().captures().HappenedToAll(static_cast<uint8_t>(number), events::kFlush);
 }
 

@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/prefetch.h"
 #include "base/rng.h"
+#include "store/keyspace/index_feed.h"
 #include "store/keyspace/key_events.h"
 #include "store/keyspace/keys_ahead.h"
 #include "store/keyspace/recent_changes.h"
@@ -112,13 +113,18 @@ void Database::Uncount(const Record& record) {
   if (record.has_deadline()) volatile_bytes_ -= allocated;
 }
 
+void Database::KeyChanges(std::string_view key) const {
+  if (observer_ != nullptr) observer_->KeyChanges(number_, key);
+  if (number_ == 0) shared_.index_feed->NoteKey(key);
+}
+
 void Database::Detach(Record* record, KeptPlace kept) {
   shared_.snapshot->BeforeChange(*this, record);
   DetachUnchanged(record, kept);
 }
 
 void Database::DetachUnchanged(Record* record, KeptPlace kept) {
-  if (observer_ != nullptr) observer_->KeyChanges(number_, record->key());
+  KeyChanges(record->key());
   DetachSilently(record, kept);
   shared_.recent->KeyChanged(number_, record->key());
 }
@@ -165,7 +171,7 @@ void Database::Add(SlotTable& table, Record* record, uint64_t hash, SlotTable::A
   Attach(record);
   if (arrival == SlotTable::Arrival::kSorted || shared_.recent->muted())
     return shared_.uses->Loaded(*record);
-  if (observer_ != nullptr) observer_->KeyChanges(number_, record->key());
+  KeyChanges(record->key());
   shared_.recent->KeyAdded(number_, record->key());
   shared_.uses->Added(*record, {number_, slot, hash});
 }
@@ -356,7 +362,7 @@ Expired Database::RemoveFirstExpired(size_t limit) {
 }
 
 void Database::BeginEdit(Record* record) {
-  if (observer_ != nullptr) observer_->KeyChanges(number_, record->key());
+  KeyChanges(record->key());
   shared_.snapshot->BeforeChange(*this, record);
   Uncount(*record);
   ForgetElementDeadline(record);

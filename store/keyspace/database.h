@@ -31,6 +31,7 @@
 
 namespace kvorum::store {
 
+class IndexFeed;
 class KeysAhead;
 class RecentChanges;
 class SnapshotWriter;
@@ -61,6 +62,7 @@ class Database {
     SnapshotWriter* snapshot;
     RecentChanges* recent;
     Uses* uses;
+    IndexFeed* index_feed;
     uint64_t* data_bytes;          // the sum over all databases that are not dropped
     KeysAhead* const* keys_ahead;  // may point to null
     std::shared_ptr<RecordHeap> heap;
@@ -294,6 +296,8 @@ class Database {
     return deadline && record.deadline() == deadline ? KeptPlace(record.index_place())
                                                      : std::nullopt;
   }
+  // Tells the observer and the search indexes.
+  void KeyChanges(std::string_view key) const;
   // Before a change: lets the snapshot save the record, and takes it out of index and counts.
   void Detach(Record* record, KeptPlace kept = std::nullopt);
   // The same without the snapshot, for a record that goes to SnapshotWriter::Dispose.

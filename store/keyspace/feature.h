@@ -48,7 +48,7 @@ inline constexpr Feature kFeatures[] = {
     {10, "0.5.0", "an edit of the configuration files applies once for the cluster"},
     {11, "0.6.0", "scripts call INFO; one queue of waiters; members report their overhead"},
     {12, "0.7.0", "results that 0.6.0 had wrong in scripts, capture and MIGRATE"},
-    {13, "0.8.0", "JSON and Bloom filters; reports of disk space; numbered messages"},
+    {13, "0.8.0", "JSON, Bloom filters and search; reports of disk space; numbered messages"},
 };
 
 inline constexpr FeatureLevel kFirstFeatureLevel = 1;
@@ -158,7 +158,7 @@ inline constexpr FeatureLevel kScriptMicrosLevel = 13;
 inline constexpr FeatureLevel kNumberedMessagesLevel = 13;
 // In scripts, a step of SCAN may end within a slot.
 inline constexpr FeatureLevel kScriptPagesLevel = 13;
-// JSON and Bloom filters, once builtin-modules is on.
+// JSON, Bloom filters and search, once builtin-modules is on.
 inline constexpr FeatureLevel kModulesLevel = 13;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);

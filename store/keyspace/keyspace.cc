@@ -20,6 +20,7 @@ Keyspace::Keyspace(const KeyHash& key_hash, ChangeFeed& feed)
               &snapshot_,
               &recent_,
               &uses_,
+              &index_feed_,
               &data_bytes_,
               &keys_ahead_,
               std::make_shared<RecordHeap>(),
@@ -48,6 +49,7 @@ void Keyspace::Drop(size_t number) {
   std::unique_ptr<Database> database = std::move(databases_[number]);
   if (database == nullptr) return;
   data_bytes_ -= database->data_bytes();
+  if (number == 0) index_feed_.NoteAllKeys();
   // An empty database is no part of the state. A replica that has loaded a snapshot does not have
   // it, and notes no change, so this one must not either.
   if (database->size() > 0 && number < kFirstStagedDatabase) {
@@ -61,6 +63,7 @@ void Keyspace::Drop(size_t number) {
 
 void Keyspace::Swap(size_t a, size_t b) {
   databases_[a].swap(databases_[b]);
+  if (a != b && (a == 0 || b == 0)) index_feed_.NoteAllKeys();
   uses_.newcomers().Swap(static_cast<uint8_t>(a), static_cast<uint8_t>(b));
   for (const size_t number : {a, b}) {
     if (databases_[number] != nullptr) databases_[number]->SetNumber(static_cast<uint8_t>(number));

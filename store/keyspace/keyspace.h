@@ -23,6 +23,8 @@
 #include "store/keyspace/function_libraries.h"
 #include "store/keyspace/group_state.h"
 #include "store/keyspace/import_state.h"
+#include "store/keyspace/index_definitions.h"
+#include "store/keyspace/index_feed.h"
 #include "store/keyspace/migration_state.h"
 #include "store/keyspace/recent_changes.h"
 #include "store/keyspace/replication_stream.h"
@@ -122,6 +124,12 @@ class Keyspace {
   [[nodiscard]] EditHistory& edit_history() { return edit_history_; }
   [[nodiscard]] SubscriberCounts& subscribers() { return subscribers_; }
   [[nodiscard]] MigrationState& migration() { return migration_; }
+  [[nodiscard]] const IndexDefinitions& indexes() const { return indexes_; }
+  [[nodiscard]] IndexDefinitions& EditIndexes() {
+    index_feed_.NoteDefinitions();
+    return indexes_;
+  }
+  [[nodiscard]] IndexFeed& index_feed() { return index_feed_; }
   // The stamp for a change now. Nothing: this shard keeps no stamps.
   [[nodiscard]] std::optional<Stamp> NextStamp(SharedKind kind) const;
   // Records the setting's present value as a change, if this shard keeps stamps.
@@ -214,6 +222,7 @@ class Keyspace {
   RecentChanges recent_;
   Settings settings_;
   Uses uses_{settings_};
+  IndexFeed index_feed_;
   ScriptCache scripts_;
   FunctionLibraries functions_;
   SnapshotWriter snapshot_;
@@ -241,6 +250,7 @@ class Keyspace {
   bool merges_deadlines_ = false;
   KeyObserver* observer_ = nullptr;
   MigrationState migration_;
+  IndexDefinitions indexes_;
 };
 
 }  // namespace kvorum::store

@@ -57,6 +57,17 @@ constexpr Section kShortOfMemorySection{
     },
     HashNothing};
 
+void SaveIndexes(Keyspace& keyspace, std::string& out) { keyspace.indexes().Save(out); }
+
+constexpr Section kIndexesSection{
+    SnapshotKind::kIndexes,
+    "search indexes",
+    InRestore::kOfFirstShard,
+    [](Keyspace& keyspace) { return keyspace.indexes().exists(); },
+    SaveIndexes,
+    [](Keyspace& keyspace, std::string_view body) { return keyspace.EditIndexes().Load(body); },
+    SaveIndexes};
+
 constexpr Section kStateSections[] = {
     HashedBy(HashNothing,
              SectionOf(
@@ -103,6 +114,7 @@ constexpr Section kStateSections[] = {
     SectionOf(
         SnapshotKind::kCaptures, "capture rules", InRestore::kMerged,
         [](Keyspace& all) { return &all.captures(); }, kIfItExists),
+    kIndexesSection,
 };
 
 }  // namespace

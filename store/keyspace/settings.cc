@@ -132,7 +132,8 @@ constexpr SettingRow kSettings[] = {
      {},
      kLargeScriptsLevel},
     {Setting::kBuiltinModules, "builtin-modules", "", SettingKind::kChoice, 0, 0, 1,
-     "Whether the JSON and Bloom filter commands exist. A new cluster has them, unless a node's "
+     "Whether the JSON, Bloom filter and search commands exist. A new cluster has them, unless a "
+     "node's "
      "configuration says no. After an upgrade they stay off until this is set to yes, which is "
      "final.",
      "no yes", kModulesLevel},

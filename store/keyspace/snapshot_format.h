@@ -4,7 +4,7 @@
 //
 //   stream  = header setting* recent scripts functions? loaded? short? users? group? import?
 //             replication? hold? timeline? shared? edits? subscribers? migration? captures?
-//             (record | part)* end
+//             indexes? (record | part)* end
 //   each    = kind u8, body length varint, body
 //
 // A string is one record. A collection is a record without a value, and one or more parts behind
@@ -51,6 +51,7 @@ enum class SnapshotKind : uint8_t {
   kSubscribers = 20,
   kMigration = 21,
   kCaptures = 22,
+  kIndexes = 23,
 };
 
 struct SnapshotHeader {

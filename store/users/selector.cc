@@ -93,6 +93,17 @@ bool Selector::ReadsAllKeys() const {
          });
 }
 
+bool Selector::AllowsPrefix(std::string_view prefix, bool writes) const {
+  return all_keys_ || std::ranges::any_of(keys_, [&](const Pattern& pattern) {
+           const std::string_view text = pattern.text;
+           // A final star that is neither escaped nor in a class takes any further bytes.
+           const bool is_open = text.ends_with('*') && !text.ends_with("\\*") &&
+                                text.find('[') == std::string_view::npos;
+           return (pattern.uses & (writes ? kWrite : kRead)) != 0 && is_open &&
+                  pattern.glob.Matches(prefix);
+         });
+}
+
 std::optional<Denial> Selector::Check(const CommandRow& row, Argv argv, uint8_t database) const {
   if (!all_databases_) {
     if (auto denial = CheckDatabases(row, argv, database)) return denial;

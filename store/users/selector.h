@@ -58,6 +58,8 @@ class Selector {
                                             uint8_t database) const;
   [[nodiscard]] bool AllowsChannel(std::string_view name, bool is_pattern) const;
   [[nodiscard]] bool ReadsAllKeys() const;
+  // Whether one pattern allows all keys with this prefix.
+  [[nodiscard]] bool AllowsPrefix(std::string_view prefix, bool writes) const;
   [[nodiscard]] bool AllowsEverything() const {
     return all_commands_ && commands_.empty() && all_keys_ && all_channels_ && all_databases_;
   }

@@ -141,6 +141,14 @@ bool User::ReadsAllKeys(const CommandRow& row, Argv argv, uint8_t database) cons
   });
 }
 
+bool User::AllowsPrefixes(const CommandRow& row, Argv argv, std::span<const std::string> prefixes,
+                          bool writes) const {
+  return std::ranges::any_of(selectors_, [&](const Selector& selector) {
+    const auto allows = [&](const std::string& one) { return selector.AllowsPrefix(one, writes); };
+    return std::ranges::all_of(prefixes, allows) && !selector.Check(row, argv, /*database=*/0);
+  });
+}
+
 bool User::AllowsChannel(std::string_view channel, bool is_pattern) const {
   return std::ranges::any_of(selectors_, [&](const Selector& selector) {
     return selector.AllowsChannel(channel, is_pattern);

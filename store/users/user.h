@@ -5,6 +5,7 @@
 
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -44,6 +45,9 @@ class User {
                                             uint8_t database) const;
   // Whether the request may also read keys that it does not name (SORT BY).
   [[nodiscard]] bool ReadsAllKeys(const CommandRow& row, Argv argv, uint8_t database) const;
+  // Whether the request may read, or write, all keys with any of these prefixes.
+  [[nodiscard]] bool AllowsPrefixes(const CommandRow& row, Argv argv,
+                                    std::span<const std::string> prefixes, bool writes) const;
   [[nodiscard]] bool AllowsChannel(std::string_view channel, bool is_pattern) const;
   [[nodiscard]] bool IsLimited() const { return !selectors_.front().AllowsEverything(); }
   [[nodiscard]] bool HasPassword(std::string_view hash) const;

@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "store/command/families.h"
 #include "store/entry/exec.h"
+#include "store/keyspace/index_definitions.h"
 #include "store/keyspace/slot.h"
 #include "store/lua/lua_meter.h"
 #include "tests/bounds/allocations.h"
@@ -41,6 +42,8 @@ constexpr ValueKind kKinds[] = {{"number", 0},
                                 {"short-filter", 0},
                                 {"filter", 0}};
 constexpr size_t kModuleKinds = 5;
+constexpr ValueKind kIndexedKinds[] = {
+    {"short-hash", 0, true}, {"hash", 0, true}, {"wide-hash", kStringBytes, true}};
 
 // "short" fits the limits, "wide" has few large elements, and the others many small ones. The first
 // element is "1". Half of a stream's entries are pending. All members of sorted sets are positions.
@@ -112,6 +115,7 @@ std::unique_ptr<Machine> NewMachine(uint64_t hash_seed) {
 }  // namespace
 
 std::span<const ValueKind> BoundedPair::Kinds(const CommandRow& row) {
+  if (row.topic() == Topic::kSearch) return kIndexedKinds;
   if (!row.TakesKeys()) return std::span(kKinds).first(1);
   return row.IsOfModule() ? std::span(kKinds).last(kModuleKinds)
                           : std::span(kKinds).first(std::size(kKinds) - kModuleKinds);
@@ -161,6 +165,12 @@ void BoundedPair::Reset(const ValueKind& kind) {
     Write({"FUNCTION", "LOAD", std::string(kLibrary)});
   }
   Write({"SCRIPT", "LOAD", "return 1"});
+  while (first_->indexes().exists())
+    Write({"FT.DROPINDEX", first_->indexes().all().begin()->first});
+  if (kind.is_indexed) {
+    Write({"FT.CREATE", "name", "PREFIX", "1", "{t}", "SCHEMA", "1", "TEXT", "2", "TAG"});
+    Write({"FT.ALIASADD", "1", "name"});
+  }
   for (const std::string_view key : {kFirstKey, kSecondKey}) {
     Write({"COPY", std::string(kind.name), std::string(key), "DB", "0", "REPLACE"}, kOriginals);
   }

@@ -20,7 +20,8 @@ inline constexpr std::string_view kMissingKey = "{t}new";
 
 struct ValueKind {
   std::string_view name;
-  size_t largest_element;  // a reply may exceed its limit by one element
+  size_t largest_element;   // a reply may exceed its limit by one element
+  bool is_indexed = false;  // by the index "name", which has the alias "1"
 };
 
 // Two replicas with values of each type, most of them far larger than the headroom. The second has

@@ -17,9 +17,10 @@ namespace {
 
 using Outcome = BoundedPair::Outcome;
 
-// They only say that Kvorum lacks the feature, or that the eviction policy does.
-constexpr std::string_view kNeverSucceed[] = {"script|kill", "script|debug", "function|kill",
-                                              "object|freq"};
+// They only say that Kvorum lacks the feature, or that the eviction policy does. No generated
+// call knows the number of a cursor.
+constexpr std::string_view kNeverSucceed[] = {"script|kill", "script|debug",   "function|kill",
+                                              "object|freq", "ft.cursor|read", "ft.cursor|del"};
 
 // A cheap call runs a hundred times in each form, a dear one is not repeated, and the others run
 // three times.

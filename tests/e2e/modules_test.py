@@ -48,7 +48,7 @@ class NewCluster(ModulesTest):
         follower = cluster.wait_for_follower()
         client, other, cache = (self.connect(cluster, follower) for _ in range(3))
         self.fill(client)
-        self.assertEqual([module[1] for module in client("MODULE", "LIST")], [b"ReJSON", b"bf"])
+        self.assertEqual([module[1] for module in client("MODULE", "LIST")], [b"ReJSON", b"bf", b"search"])
         self.assertIn(b"module:name=ReJSON,ver=80000", client("INFO"))
         self.refused("cannot be turned off", client, "CONFIG", "SET", "builtin-modules", "no")
         cache.pipeline([("HELLO", 3), ("CLIENT", "TRACKING", "ON"), ("JSON.GET", "b")])

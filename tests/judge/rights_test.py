@@ -59,7 +59,8 @@ class Rights(unittest.TestCase):
         lines = [line for line in lines
                  if redis("COMMAND", "INFO", line.split()[0]) != [None] and not line.startswith(STRICTER_HERE)]
         # The other server has no modules.
-        categories = ["@" + name.decode() for name in admins[1]("ACL", "CAT") if name not in (b"json", b"bloom")]
+        modules = b"json", b"bloom", b"search"
+        categories = ["@" + name.decode() for name in admins[1]("ACL", "CAT") if name not in modules]
         names = [line.split()[0] for line in lines], categories
         chance = random.Random(1)
         different, refused = {}, 0

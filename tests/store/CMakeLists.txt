@@ -65,6 +65,8 @@ kvorum_test(store_test
     migration_test.cc
     json_model_test.cc
     modules_test.cc
+    search_model_test.cc
+    search_test.cc
     stored_bytes_test.cc
     types_test.cc
   LINK

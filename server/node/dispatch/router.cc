@@ -9,6 +9,7 @@
 #include "server/node/execute/command_timer.h"
 #include "store/command/timeout.h"
 #include "store/keyspace/slot.h"
+#include "store/search/status.h"
 
 namespace kvorum::server {
 
@@ -311,7 +312,9 @@ Verdict Router::RunRead(Session& session, const Request& request, const store::C
     }
     const bool redirects = session.kind == PortKind::kCluster && row.TakesKeys();
     if (redirects || !WaitsHere(session.source) || around_.member().lag().delays_reads() ||
-        !neighbours_.Retired().empty() || BypassesBacklog(session, request, row)) {
+        !neighbours_.Retired().empty() || BypassesBacklog(session, request, row) ||
+        store::search::NeedsLeader(around_.machine().search(), around_.machine().indexes(), row,
+                                   request.argv)) {
       return Elsewhere(session, request, row);
     }
   }

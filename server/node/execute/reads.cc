@@ -8,7 +8,9 @@
 #include "base/check.h"
 #include "server/node/execute/command_timer.h"
 #include "server/node/session/one_server.h"
+#include "store/command/opcode.h"
 #include "store/entry/slot_use.h"
+#include "store/keyspace/function_libraries.h"
 
 namespace kvorum::server {
 
@@ -50,6 +52,7 @@ void Reads::RunLater(Session& session, const Request& request, const store::Comm
       row.route == store::Route::kRead ? RequestQueue::Kind::kRead : RequestQueue::Kind::kTentative;
   replies_.Add(session, kind, request, &row, replies_.To(Destination::Kind::kThisShard));
   session.queue.NoteRead(ticket);
+  if (row.Has(store::kFlagSliced)) session.queue.NoteSlicedRead();
   if (session.lists.readers.Set()) readers_.push_back(&session);
   if (row.pin == nullptr || ticket == 0) return;
   std::vector<std::string> pinned = Own(request).argv;
@@ -69,6 +72,10 @@ std::optional<Verdict> Reads::TryHere(Session& session, const Request& request,
                                       const store::CommandRow& row) {
   const Outcome outcome = Execute(Present(session), session, request, row, kNotQueued);
   if (outcome == Outcome::kDone) return Verdict::kDone;
+  if (session.queue.sliced_read() != nullptr) {
+    RunLater(session, request, row, /*ticket=*/0);
+    return Verdict::kDone;
+  }
   if (outcome == Outcome::kWaits) return sessions_.Stalled(session, Stall::kAccount);
   if (row.route == store::Route::kWrite) return std::nullopt;
   overdue_stalled_ = true;
@@ -157,12 +164,15 @@ Reads::Outcome Reads::Execute(const Moment& moment, Session& session, const Requ
   if (wanted != nullptr && row.route == store::Route::kRead && row.topic() == store::Topic::kString)
     replies_.AllowLending(session);
   inner_.RunFor(&session);
-  const store::ReadMode mode{
-      !session.no_touch, RefusesPartial(session, around_.machine().feature_level()), moment.exact};
+  std::unique_ptr<store::SlicedRead>& sliced = session.queue.sliced_read();
+  const store::ReadMode mode{!session.no_touch,
+                             RefusesPartial(session, around_.machine().feature_level()),
+                             moment.exact, row.Has(store::kFlagSliced) ? &sliced : nullptr};
   const bool exact = around_.machine().Read(row, request.argv, request.database, moment.time, reply,
                                             &inner_, session.login.limits.get(), mode);
   const Micros took = timer.Stop(replies_.reply_bytes());
   scheduler.NoteRun(session.account, cost, took, replies_.reply_bytes());
+  if (sliced != nullptr && Continues(*sliced, took)) return Outcome::kContinues;
   if (!exact) {
     replies_.DropReply();
     around_.machine().reads().Forget();
@@ -176,7 +186,8 @@ Reads::Outcome Reads::Execute(const Moment& moment, Session& session, const Requ
   }
   if (row.pin != nullptr) blocked_.Pin(session, request, row, reply);
   inner_.Count();
-  timer.Report(session, took, replies_.reply_bytes());
+  const Micros earlier_us = sliced == nullptr ? 0 : std::exchange(sliced, nullptr)->earlier_us;
+  timer.Report(session, earlier_us + took, replies_.reply_bytes());
   if (!session.readonly && !row.Has(store::kFlagKillsScript)) session.Confirm();
   // WAIT then covers the writes that made this one a no-op.
   if (row.route == store::Route::kWrite) {
@@ -184,6 +195,25 @@ Reads::Outcome Reads::Execute(const Moment& moment, Session& session, const Requ
   }
   replies_.Executed(session, place, moment.position, /*logged=*/false);
   return Outcome::kDone;
+}
+
+// Arranges the next slice, if the read needs one.
+bool Reads::Continues(store::SlicedRead& read, Micros took) {
+  using Needs = store::SlicedRead::Needs;
+  if (read.needs == Needs::kNothing) return false;
+  read.earlier_us += took;
+  out_of_time_ |= read.needs == Needs::kSlice;
+  if (read.needs == Needs::kSlice) return true;
+  replica::Member& member = around_.member();
+  member.MetOverdue();
+  if (member.core().IsLeader() || pulse_ticket_ > ready_) return true;
+  // The request for a read index asks the leader for the pulse, and its reply brings the commit.
+  const replica::ReadStart start = member.StartRead();
+  if (const auto* const later = std::get_if<replica::ReadLater>(&start)) {
+    pulse_ticket_ = later->ticket;
+    out_of_time_ = true;
+  }
+  return true;
 }
 
 // A division may have taken the slot while the read waited.
@@ -288,6 +318,7 @@ void Reads::Serve() {
 
 void Reads::Lost() {
   to_pin_.clear();
+  pulse_ticket_ = 0;
   for (Session* const session : readers_) replies_.RetryReads(*session);
   blocked_.ReadsLost();
   for (const Question& question : std::exchange(questions_, {})) {

@@ -9,6 +9,9 @@
 //   RunBefore  This node is about to apply a later write of the session. That write was appended
 //              after the read arrived, so the state before it has all that was acknowledged by
 //              then.
+//
+// A sliced read (store/command/sliced_read.h) stays the head until its last slice, and no write
+// passes it. Each slice is admitted like a request of its own.
 #pragma once
 
 #include <deque>
@@ -117,11 +120,13 @@ class Reads {
     kDone,
     kWaits,
     kNeedsEntry,  // the read met an overdue key, or is a write that needs the log
+    kContinues,   // the session's queue has the progress of a sliced read
   };
 
   [[nodiscard]] Moment Present(const Session& session) const;
   [[nodiscard]] Outcome Execute(const Moment& moment, Session& session, const Request& request,
                                 const store::CommandRow& row, QueuePlace place);
+  [[nodiscard]] bool Continues(store::SlicedRead& read, Micros took);
   [[nodiscard]] bool Skip(Session& session, const Request& request, const store::CommandRow& row,
                           QueuePlace place);
   [[nodiscard]] const RequestQueue::Item* ReadyHead(const Session& session) const;
@@ -145,11 +150,12 @@ class Reads {
   std::vector<Session*> readers_;  // sessions with reads in their queues
   std::deque<Question> questions_;
   std::deque<std::pair<replica::ReadTicket, uint64_t>> to_pin_;  // with the session's id
-  replica::ReadTicket ready_ = 0;  // reads up to this ticket may be served
-  size_t blocked_bytes_ = 0;       // the replies of RunBlocked in this turn
-  bool overdue_stalled_ = false;   // sessions wait for a time pulse
-  bool lags_ = false;              // reads go to the leader
-  bool out_of_time_ = false;       // Serve has left reads that are ready
+  replica::ReadTicket ready_ = 0;         // reads up to this ticket may be served
+  replica::ReadTicket pulse_ticket_ = 0;  // of the last request for a time pulse
+  size_t blocked_bytes_ = 0;              // the replies of RunBlocked in this turn
+  bool overdue_stalled_ = false;          // sessions wait for a time pulse
+  bool lags_ = false;                     // reads go to the leader
+  bool out_of_time_ = false;              // Serve has left reads that are ready
 };
 
 }  // namespace kvorum::server

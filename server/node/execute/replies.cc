@@ -40,6 +40,7 @@ bool Replies::CanPublish(const store::CommandRow& row, store::Argv argv) const {
 // write.
 bool Replies::MayPassReads(Session& session) const {
   RequestQueue& queue = session.queue;
+  if (queue.had_sliced_read()) return false;
   const RequestQueue::Cost cost = queue.CostOfReads([&](const RequestQueue::Item& read) {
     const BorrowedArgv argv = read.request.arguments();
     const size_t present = around_.machine().ExpectedReply(*read.row, argv, read.request.database);

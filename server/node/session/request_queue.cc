@@ -112,6 +112,7 @@ void RequestQueue::DropHead() {
   Item& item = items_[head_];
   run_.bytes -= item.bytes;
   item.request.argv = std::vector<std::string>();
+  sliced_read_.reset();
   if (++head_ == items_.size()) Clear();
 }
 
@@ -136,6 +137,7 @@ void RequestQueue::Clear() {
   items_.clear();
   if (items_.capacity() > kKeptQueueItems) items_.shrink_to_fit();
   run_ = {};
+  sliced_read_.reset();
 }
 
 }  // namespace kvorum::server

@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -17,6 +18,7 @@
 #include "server/node/context/peer_message.h"
 #include "server/node/scheduling/cost_model.h"
 #include "server/node/session/request.h"
+#include "store/command/sliced_read.h"
 
 namespace kvorum::server {
 
@@ -109,9 +111,10 @@ class RequestQueue {
   }
   [[nodiscard]] bool AnyRanBehindHead() const { return run_.last_ran > head(); }
 
-  // These five cover the items since the queue was last empty.
+  // These six cover the items since the queue was last empty.
   [[nodiscard]] bool had_write() const { return run_.had_write; }
   [[nodiscard]] bool had_tentative() const { return run_.had_tentative; }
+  [[nodiscard]] bool had_sliced_read() const { return run_.had_sliced_read; }
   [[nodiscard]] bool had_message() const { return run_.had_message; }
   [[nodiscard]] Index newest_write() const { return run_.newest_write; }
   [[nodiscard]] size_t largest_write() const { return run_.largest_write; }
@@ -122,6 +125,9 @@ class RequestQueue {
   void SetDestination(const Destination& destination) { run_.destination = destination; }
   // The newest item is a read, and needs this ticket.
   void NoteRead(uint64_t ticket) { items_.back().ticket = ticket; }
+  void NoteSlicedRead() { run_.had_sliced_read = true; }
+  // The progress of the head, or of a read that is about to become the head.
+  [[nodiscard]] std::unique_ptr<store::SlicedRead>& sliced_read() { return sliced_read_; }
   void NoteMessage() { run_.had_message = true; }
   // Adds up what the unanswered reads are expected to cost. `guess` sees each read once.
   template <class Guess>
@@ -177,6 +183,7 @@ class RequestQueue {
     bool had_write = false;
     bool had_tentative = false;
     bool had_message = false;
+    bool had_sliced_read = false;
   };
 
   Item& At(QueuePlace place);
@@ -189,6 +196,7 @@ class RequestQueue {
   QueuePlace first_ = 1;  // of items_[0]
   uint32_t holds_ = 0;
   Run run_;
+  std::unique_ptr<store::SlicedRead> sliced_read_;
 };
 
 }  // namespace kvorum::server

@@ -1,0 +1,326 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// FT.AGGREGATE and FT.CURSOR. An aggregation loads what it needs of all matches, and then leaves
+// the index. So its stages, and all pages of its cursor, show one moment.
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "store/search/pipeline.h"
+#include "store/search/ranking.h"
+#include "store/search/run.h"
+#include "store/search/search_tables.h"
+#include "store/users/user.h"
+
+namespace kvorum::store::search {
+namespace {
+
+constexpr size_t kDefaultPageSize = 1000;
+
+void ReplyTuple(const Tuple& tuple, const std::vector<std::string>& columns, resp::Reply& reply) {
+  const auto is_column = [&](const auto& other) {
+    return std::ranges::count(columns, other.first) > 0;
+  };
+  const auto missing = std::ranges::count_if(tuple.values, &Value::is_missing);
+  const auto hidden = std::ranges::count_if(tuple.others, is_column);
+  if (IsResp3(reply)) {
+    reply.Map(2);
+    reply.Simple("extra_attributes");
+  }
+  reply.Map(tuple.values.size() + tuple.others.size() - static_cast<size_t>(missing + hidden));
+  for (size_t i = 0; i < tuple.values.size(); ++i) {
+    if (tuple.values[i].is_missing()) continue;
+    reply.Bulk(columns[i]);
+    ReplyValue(tuple.values[i], reply);
+  }
+  for (const auto& other : tuple.others) {
+    if (is_column(other)) continue;
+    reply.Bulk(other.first);
+    reply.Bulk(other.second);
+  }
+  if (!IsResp3(reply)) return;
+  reply.Simple("values");
+  reply.Array(0);
+}
+
+void ReplyTuples(const Tuples& tuples, size_t total, const std::vector<std::string>& columns,
+                 resp::Reply& reply) {
+  if (IsResp3(reply)) {
+    BeginResults(total, tuples.all().size(), reply);
+  } else {
+    reply.Array(1 + tuples.all().size());
+    reply.Integer(static_cast<int64_t>(total));
+  }
+  for (const Tuple& tuple : tuples.all()) ReplyTuple(tuple, columns, reply);
+  if (IsResp3(reply)) EndResults(reply);
+}
+
+// It is kept, because the caller may have to ask for the reply again.
+struct Page : SlicedRead {
+  // Takes the cursor's next page, and stores the rest under a new number.
+  Page(Call& call, std::unique_ptr<Cursor> cursor) : columns(cursor->columns) {
+    while (!cursor->rest.empty() && tuples.all().size() < cursor->page_size)
+      tuples.Push(cursor->rest.Pop());
+    if (cursor->rest.empty()) return;
+    Engine& engine = *call.context().search;
+    cursor->memory.Set(cursor->rest.bytes());
+    cursor->expires_at = engine.now() + cursor->most_idle_us;
+    constexpr int kUnusedBits = 11;  // some clients hold numbers as doubles
+    while (next == 0 || engine.cursors().contains(next))
+      next = call.ArbitraryNumber() >> kUnusedBits;
+    engine.cursors().emplace(next, std::move(cursor));
+  }
+
+  void Reply(resp::Reply& reply) const {
+    reply.Array(2);
+    ReplyTuples(tuples, tuples.all().size(), columns, reply);
+    reply.Integer(static_cast<int64_t>(next));
+  }
+
+  std::vector<std::string> columns;
+  Tuples tuples;
+  uint64_t next = 0;
+};
+
+std::string UserOf(const Call& call) { return call.user() == nullptr ? "" : call.user()->name(); }
+
+class AggregateJob final : public Job, private Collector {
+ public:
+  std::string Prepare(Argv argv, const std::shared_ptr<const Schema>& schema) override {
+    schema_ = schema;
+    Arguments in(argv.subspan(3));
+    QueryOptions options;
+    std::vector<PipelineStep> steps;
+    while (in.HasMore()) {
+      if (const std::optional<PipelineStep> step = TakePipelineStep(in)) {
+        steps.push_back(*step);
+      } else if (!TakeQueryOption(in, *schema, options, *this)) {
+        TakeOption(in);
+      }
+      if (steps.size() > kMaxStages)
+        in.Fail("an aggregation has at most " + std::to_string(kMaxStages) + " steps");
+    }
+    if (in.ok()) in.Fail(ParseQuery(argv[2], *schema, options, query_));
+    if (in.ok())
+      in.Fail(pipeline_.Compile(steps, *schema, query_, options.parameters, adds_scores_));
+    as_arrays_ = options.dialect >= 3;
+    return in.error();
+  }
+
+  [[nodiscard]] bool needs_exact_counts() const override {
+    return index_ == nullptr && NeedsExactCounts(query_, adds_scores_);
+  }
+
+  bool Advance(Index& index, Slice& slice) override {
+    if (std::exchange(index_, &index) == nullptr) {
+      if (query_.nearest) {
+        nearest_.emplace(index, query_, nullptr, query_.nearest->count, adds_scores_);
+      } else {
+        scan_.emplace(index, query_, adds_scores_, static_cast<Collector&>(*this));
+      }
+    }
+    return nearest_ ? nearest_->Advance(slice) : scan_->Advance(slice);
+  }
+
+  bool Finish(Call& call, Slice& slice) override {
+    if (!std::exchange(has_left_, true)) LeaveIndex(slice);
+    while (!loaded_.empty() && !slice.IsOver()) {
+      slice.work += kLookupWork;
+      pipeline_.tuples().Push(Extract(loaded_.begin()));
+    }
+    if (!loaded_.empty() || !slice.error.empty() || !pipeline_.Advance(slice)) return false;
+    if (page_size_ == 0) {
+      ReplyTuples(pipeline_.tuples(), pipeline_.total(), pipeline_.columns(), call.reply);
+      return true;
+    }
+    if (!page_) OpenCursor(call, slice);
+    if (page_) page_->Reply(call.reply);
+    return true;
+  }
+
+  [[nodiscard]] bool has_left_index() const override { return has_left_; }
+  [[nodiscard]] size_t bytes() const override {
+    return loaded_bytes_ + pipeline_.bytes() + (scan_ ? scan_->bytes() : 0) +
+           (nearest_ ? nearest_->bytes() : 0);
+  }
+
+ private:
+  using Loaded = std::map<std::string, Tuple, std::less<>>;
+
+  void TakeOption(Arguments& in) {
+    if (in.Take("ADDSCORES")) {
+      adds_scores_ = true;
+    } else if (in.Take("WITHCURSOR")) {
+      page_size_ = kDefaultPageSize;
+    } else if (page_size_ != 0 && in.Take("COUNT")) {
+      page_size_ = in.Number(1, INT64_MAX);
+    } else if (page_size_ != 0 && in.Take("MAXIDLE")) {
+      idle_ms_ = std::min(static_cast<int64_t>(in.Number(1, INT64_MAX)), kMaxCursorIdleMs);
+    } else if (!in.Take("WITHCOUNT") && !in.Take("WITHOUTCOUNT")) {
+      in.RefuseNext();
+    }
+  }
+
+  static size_t BytesOfEntry(const Loaded::value_type& entry) {
+    return 2 * sizeof(std::string) + entry.first.size() + entry.second.bytes();
+  }
+
+  void Add(RowId id, double score, Matcher& matcher, Slice& slice) override {
+    Loader loader(*index_, id, score, matcher, as_arrays_, slice);
+    loaded_bytes_ +=
+        BytesOfEntry(*loaded_.emplace(index_->row(id).key, pipeline_.Load(loader, slice)).first);
+    slice.work += 2 * kLookupWork;
+    slice.HasRoomFor(loaded_bytes_);
+  }
+
+  void Remove(RowId id) override { Extract(loaded_.find(index_->row(id).key)); }
+
+  Tuple Extract(Loaded::iterator place) {
+    loaded_bytes_ -= BytesOfEntry(*place);
+    return std::move(loaded_.extract(place).mapped());
+  }
+
+  void LeaveIndex(Slice& slice) {
+    if (nearest_) {
+      for (const Ranking::Hit* const hit : nearest_->Best(slice)) {
+        if (!slice.HasRoomFor(pipeline_.bytes())) break;
+        Loader loader(*index_, hit->row, hit->score, nearest_->matcher(), as_arrays_, slice);
+        pipeline_.tuples().Push(pipeline_.Load(loader, slice));
+      }
+    }
+    nearest_.reset();
+    scan_.reset();
+  }
+
+  void OpenCursor(Call& call, Slice& slice) {
+    Engine& engine = *call.context().search;
+    const bool has_rest = pipeline_.tuples().all().size() > page_size_;
+    if (call.is_inner()) slice.Fail("ERR WITHCURSOR is not allowed in a transaction");
+    if (has_rest && engine.cursors().size() >= kMaxCursors)
+      slice.Fail("ERR there are at most " + std::to_string(kMaxCursors) + " cursors");
+    if (has_rest && *engine.query_bytes() > call.most_scratch()) slice.Fail(kErrQueryMemory);
+    if (!slice.error.empty()) return;
+    auto cursor = std::make_unique<Cursor>(engine.query_bytes());
+    cursor->schema = schema_;
+    cursor->user = UserOf(call);
+    cursor->columns = pipeline_.columns();
+    cursor->rest = std::exchange(pipeline_.tuples(), {});
+    cursor->page_size = page_size_;
+    cursor->most_idle_us = idle_ms_ * 1000;
+    page_.emplace(call, std::move(cursor));
+  }
+
+  std::shared_ptr<const Schema> schema_;
+  Query query_;
+  Pipeline pipeline_;
+  bool adds_scores_ = false;
+  bool as_arrays_ = false;
+  size_t page_size_ = 0;  // 0: there is no cursor
+  int64_t idle_ms_ = kMaxCursorIdleMs;
+  const Index* index_ = nullptr;
+  Loaded loaded_;  // by key, which is the order of the tuples
+  size_t loaded_bytes_ = 0;
+  std::optional<Scan> scan_;
+  std::optional<Ranking> nearest_;
+  bool has_left_ = false;
+  std::optional<Page> page_;
+};
+
+void FtAggregate(Call& call) {
+  RunJob(call, [] { return std::make_unique<AggregateJob>(); });
+}
+
+// Null: the error was written.
+std::unique_ptr<Cursor> TakeCursor(Call& call) {
+  Engine& engine = *call.context().search;
+  const auto found = engine.cursors().find(resp::ParseUnsigned(call.Arg(3)).value_or(0));
+  if (found == engine.cursors().end() || found->second->user != UserOf(call) ||
+      found->second->expires_at <= engine.now()) {
+    call.reply.Error("Cursor not found");
+    return nullptr;
+  }
+  if (!MayUsePrefixes(call, *found->second->schema, /*writes=*/false)) return nullptr;
+  return std::move(engine.cursors().extract(found).mapped());
+}
+
+void FtCursorRead(Call& call) {
+  std::unique_ptr<SlicedRead> own;
+  std::unique_ptr<SlicedRead>& page =
+      call.context().sliced == nullptr ? own : *call.context().sliced;
+  if (page == nullptr) {
+    Arguments in(call.argv.subspan(4));
+    const size_t count = in.Take("COUNT") ? in.Number(0, INT64_MAX) : 0;
+    // redis-py repeats it from the aggregation.
+    if (in.Take("MAXIDLE")) in.Number(1, INT64_MAX);
+    if (in.HasMore()) in.RefuseNext();
+    if (!in.ok()) return call.reply.Error("ERR " + in.error());
+    std::unique_ptr<Cursor> cursor = TakeCursor(call);
+    if (cursor == nullptr) return;
+    if (count != 0) cursor->page_size = count;
+    page = std::make_unique<Page>(call, std::move(cursor));
+  }
+  static_cast<const Page&>(*page).Reply(call.reply);
+}
+
+void FtCursorDel(Call& call) {
+  if (TakeCursor(call) != nullptr) call.reply.Ok();
+}
+
+constexpr CommandRow kCursorRows[] = {
+    {.name = "ft.cursor|read",
+     .level = kModulesLevel,
+     .arity = -4,
+     .route = Route::kRead,
+     .flags = kReadFlags | kFlagSliced | kFlagNoMulti,
+     .docs = {"Returns the next page of an aggregation, and the number for the page after it.",
+              "8.0.0", "search", "O(N), for N results in the page."},
+     .syntax = "index:string cursor:integer [COUNT count]",
+     .handler = FtCursorRead,
+     .reach = Reach::kKnownWhenRun},
+    {.name = "ft.cursor|del",
+     .level = kModulesLevel,
+     .arity = 4,
+     .route = Route::kRead,
+     .flags = kReadFlags | kFlagSliced | kFlagNoMulti,
+     .docs = {"Frees the unread results of an aggregation.", "8.0.0", "search",
+              "O(N), for N unread results."},
+     .syntax = "index:string cursor:integer",
+     .handler = FtCursorDel,
+     .reach = Reach::kKnownWhenRun},
+};
+static_assert(ValidRows(kCursorRows));
+
+constexpr CommandRow kRows[] = {
+    {.name = "ft.aggregate",
+     .level = kModulesLevel,
+     .arity = -3,
+     .route = Route::kRead,
+     .flags = kReadFlags | kFlagSliced,
+     .docs = {"Groups, computes and sorts the values of the documents that match a query.", "8.0.0",
+              "search", "O(N log N), for N matches. Other clients are served meanwhile."},
+     .syntax =
+         "index:string query:string [VERBATIM] [ADDSCORES] [LOAD count property [property ...]] "
+         "[GROUPBY count [property ...]] [REDUCE function count [argument ...] [AS name]] "
+         "[APPLY expression AS name] [FILTER expression] "
+         "[SORTBY count property [property ...] [MAX max:integer]] [LIMIT offset count] "
+         "[WITHCURSOR [COUNT count] [MAXIDLE milliseconds]] "
+         "[PARAMS count name value [name value ...]] [TIMEOUT milliseconds] "
+         "[DIALECT dialect:integer]",
+     .handler = FtAggregate,
+     .reach = Reach::kKnownWhenRun},
+    {.name = "ft.cursor",
+     .level = kModulesLevel,
+     .arity = -2,
+     .route = Route::kRead,
+     .docs = {"Reads or frees the cursor of an aggregation.", "8.0.0", "search",
+              "Depends on the subcommand."},
+     .subcommand_rows = kCursorRows,
+     .subcommand_count = std::size(kCursorRows)},
+};
+static_assert(ValidRows(kRows));
+
+}  // namespace
+
+std::span<const CommandRow> AggregateCommands() { return kRows; }
+
+}  // namespace kvorum::store::search

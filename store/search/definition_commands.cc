@@ -1,0 +1,224 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The commands that change definitions and aliases. They never look at an index, because only the
+// definitions are replicated. Programs compare the errors that have no code.
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "store/command/opcode.h"
+#include "store/search/run.h"
+#include "store/search/search_tables.h"
+
+namespace kvorum::store::search {
+namespace {
+
+using Definition = IndexDefinitions::ByName::value_type;
+
+bool Refuse(resp::Reply& reply, const std::string& error) {
+  if (!error.empty()) reply.Error("ERR " + error);
+  return !error.empty();
+}
+
+bool RefusesName(Call& call, std::string_view name) {
+  const bool is_valid = !name.empty() && name.size() <= kMaxNameBytes;
+  return Refuse(call.reply,
+                is_valid ? "" : "a name has 1 to " + std::to_string(kMaxNameBytes) + " bytes");
+}
+
+// Null: the error was written. An invalid definition has the empty prefix, so that it can be
+// dropped.
+const Definition* FindToChange(Call& call, std::string_view name, Schema& schema) {
+  if (!IsInDatabaseZero(call)) return nullptr;
+  const Definition* const definition = call.keyspace().indexes().Find(name);
+  if (definition == nullptr) {
+    call.reply.Error("Unknown Index name");
+    return nullptr;
+  }
+  if (!ParseSchema(*definition->second, schema).empty()) schema = {.prefixes = {""}};
+  return MayUsePrefixes(call, schema, /*writes=*/true) ? definition : nullptr;
+}
+
+bool CheckCreate(Argv argv, FeatureLevel /*level*/, resp::Reply& error) {
+  Schema schema;
+  return !Refuse(error, ParseSchema(argv.subspan(2), schema));
+}
+
+void FtCreate(Call& call) {
+  if (!IsInDatabaseZero(call) || RefusesName(call, call.Arg(1))) return;
+  if (call.group().IsSharded())
+    return call.reply.Error("ERR a cluster of several shards cannot have a search index");
+  Schema schema;
+  const Argv words = call.argv.subspan(2);
+  if (Refuse(call.reply, ParseSchema(words, schema)) ||
+      !MayUsePrefixes(call, schema, /*writes=*/true))
+    return;
+  const IndexDefinitions& definitions = call.keyspace().indexes();
+  if (definitions.Find(call.Arg(1)) != nullptr) return call.reply.Error("Index already exists");
+  if (definitions.all().size() >= kMaxIndexes)
+    return call.reply.Error("ERR there are at most " + std::to_string(kMaxIndexes) + " indexes");
+  call.WritableKeyspace().EditIndexes().Put(call.Arg(1), {words.begin(), words.end()});
+  call.reply.Ok();
+}
+
+void FtAlter(Call& call) {
+  Schema before;
+  const Definition* const definition = FindToChange(call, call.Arg(1), before);
+  if (definition == nullptr) return;
+  if (!resp::EqualsIgnoreCase(call.Arg(2), "SCHEMA") || !resp::EqualsIgnoreCase(call.Arg(3), "ADD"))
+    return call.reply.Error(kErrSyntax);
+  std::vector<std::string_view> words(definition->second->begin(), definition->second->end());
+  // Alone first: after the old fields, a word could become an option of the last one.
+  std::vector<std::string_view> added{"ON", before.is_json ? "JSON" : "HASH", "SCHEMA"};
+  for (auto* const list : {&words, &added})
+    list->insert(list->end(), call.argv.begin() + 4, call.argv.end());
+  Schema alone;
+  Schema after;
+  if (Refuse(call.reply, ParseSchema(Argv(added), alone)) ||
+      Refuse(call.reply, ParseSchema(Argv(words), after)))
+    return;
+  if (after.fields.size() != before.fields.size() + alone.fields.size())
+    return call.reply.Error("ERR a field must not be named like an option");
+  call.WritableKeyspace().EditIndexes().Put(definition->first, {words.begin(), words.end()});
+  call.reply.Ok();
+}
+
+// In the order of their keys, because that of the table differs between clusters.
+void DeleteDocuments(Call& call, const Schema& schema) {
+  if (call.Db() == nullptr) return;
+  std::vector<std::string> keys;
+  std::vector<FieldValues> values;
+  call.Db()->ForEach([&](const Record* record) {
+    if (record->is_string() || !schema.Covers(record->key())) return;
+    std::optional<Source> source = Source::Of(schema, record, call.now());
+    if (source && !source->ReadAll(values)) keys.emplace_back(record->key());
+  });
+  std::ranges::sort(keys);
+  for (const std::string& key : keys) {
+    call.Remove(key);
+    call.Replicate({"DEL", key});
+  }
+}
+
+void FtDropindex(Call& call) {
+  const bool deletes = call.argc() == 3 && resp::EqualsIgnoreCase(call.Arg(2), "DD");
+  if (call.argc() > 2 && !deletes) return call.reply.Error(kErrSyntax);
+  Schema schema;
+  const Definition* const definition = FindToChange(call, call.Arg(1), schema);
+  if (definition == nullptr) return;
+  if (deletes && call.group().IsSharded())
+    return call.reply.Error("ERR DD would miss the documents of other shards");
+  if (deletes && !schema.fields.empty()) DeleteDocuments(call, schema);
+  call.WritableKeyspace().EditIndexes().Remove(definition->first);
+  call.reply.Ok();
+}
+
+template <bool kMayReplace>
+void SetAlias(Call& call) {
+  Schema schema;
+  const std::string_view alias = call.Arg(1);
+  const Definition* const definition = FindToChange(call, call.Arg(2), schema);
+  if (definition == nullptr || RefusesName(call, alias)) return;
+  const IndexDefinitions& definitions = call.keyspace().indexes();
+  if (definitions.all().contains(alias)) return call.reply.Error("ERR an index has this name");
+  if (definitions.aliases().contains(alias)) {
+    Schema former;
+    if (!kMayReplace) return call.reply.Error("Alias already exists");
+    if (FindToChange(call, alias, former) == nullptr) return;
+  } else if (definitions.aliases().size() >= kMaxAliases) {
+    return call.reply.Error("ERR there are at most " + std::to_string(kMaxAliases) + " aliases");
+  }
+  call.WritableKeyspace().EditIndexes().PutAlias(alias, definition->first);
+  call.reply.Ok();
+}
+
+void FtAliasdel(Call& call) {
+  if (!call.keyspace().indexes().aliases().contains(call.Arg(1)))
+    return call.reply.Error("Alias does not exist");
+  Schema schema;
+  if (FindToChange(call, call.Arg(1), schema) == nullptr) return;
+  call.WritableKeyspace().EditIndexes().RemoveAlias(call.Arg(1));
+  call.reply.Ok();
+}
+
+constexpr CommandRow kRows[] = {
+    {.name = "ft.create",
+     .opcode = Opcode::kFtCreate,
+     .level = kModulesLevel,
+     .arity = -2,
+     .route = Route::kWrite,
+     .effect = Effect::kNone,
+     .flags = kWriteFlags | kFlagDenyOom,
+     .docs = {"Defines an index of the hashes or JSON documents with some prefixes.", "8.0.0",
+              "search", "O(1). Each node then indexes the existing keys in the background."},
+     .syntax =
+         "index:string [ON <HASH | JSON>] [PREFIX count prefix [prefix ...]] [LANGUAGE language] "
+         "[SCORE score:double] [STOPWORDS count [word ...]] SCHEMA field [field ...]",
+     .handler = FtCreate,
+     .check = CheckCreate,
+     .reach = Reach::kKnownWhenRun},
+    {.name = "ft.alter",
+     .opcode = Opcode::kFtAlter,
+     .level = kModulesLevel,
+     .arity = -6,
+     .route = Route::kWrite,
+     .effect = Effect::kNone,
+     .flags = kWriteFlags | kFlagDenyOom,
+     .docs = {"Adds fields to an index.", "8.0.0", "search",
+              "O(1). Each node then builds the index again in the background."},
+     .syntax = "index:string SCHEMA ADD field [field ...]",
+     .handler = FtAlter,
+     .reach = Reach::kKnownWhenRun},
+    {.name = "ft.dropindex",
+     .opcode = Opcode::kFtDropindex,
+     .level = kModulesLevel,
+     .arity = -2,
+     .route = Route::kWrite,
+     .effect = Effect::kOwn,
+     .flags = kWriteFlags | kAclDangerous | kFlagWholeDatabase,
+     .docs = {"Removes an index, and with DD also its documents.", "8.0.0", "search",
+              "O(1). With DD, O(N) for N keys in the database."},
+     .syntax = "index:string [DD]",
+     .handler = FtDropindex,
+     .reach = Reach::kKnownWhenRun},
+    {.name = "ft.aliasadd",
+     .opcode = Opcode::kFtAliasadd,
+     .level = kModulesLevel,
+     .arity = 3,
+     .route = Route::kWrite,
+     .effect = Effect::kNone,
+     .flags = kWriteFlags,
+     .docs = {"Gives an index a second name.", "8.0.0", "search", "O(1)"},
+     .syntax = "alias index:string",
+     .handler = SetAlias<false>,
+     .reach = Reach::kKnownWhenRun},
+    {.name = "ft.aliasupdate",
+     .opcode = Opcode::kFtAliasupdate,
+     .level = kModulesLevel,
+     .arity = 3,
+     .route = Route::kWrite,
+     .effect = Effect::kNone,
+     .flags = kWriteFlags,
+     .docs = {"Points a new or existing alias at an index.", "8.0.0", "search", "O(1)"},
+     .syntax = "alias index:string",
+     .handler = SetAlias<true>,
+     .reach = Reach::kKnownWhenRun},
+    {.name = "ft.aliasdel",
+     .opcode = Opcode::kFtAliasdel,
+     .level = kModulesLevel,
+     .arity = 2,
+     .route = Route::kWrite,
+     .effect = Effect::kNone,
+     .flags = kWriteFlags,
+     .docs = {"Removes an alias of an index.", "8.0.0", "search", "O(1)"},
+     .syntax = "alias",
+     .handler = FtAliasdel,
+     .reach = Reach::kKnownWhenRun},
+};
+static_assert(ValidRows(kRows));
+
+}  // namespace
+
+std::span<const CommandRow> DefinitionCommands() { return kRows; }
+
+}  // namespace kvorum::store::search

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The expressions of APPLY and FILTER, compiled to steps for a stack. A missing or null operand
+// makes a calculation missing and a comparison false.
+#pragma once
+
+#include <absl/functional/function_ref.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "store/search/query.h"
+#include "store/search/slice.h"
+#include "store/search/value.h"
+
+namespace kvorum::store::search {
+
+class Expression {
+ public:
+  enum class Op : uint8_t {
+    kConstant,
+    kColumn,
+    // These have one operand.
+    kNot,
+    kExists,
+    kUpper,
+    kLower,
+    kNegate,
+    kFloor,
+    kCeil,
+    kAbs,
+    // These have two.
+    kOr,
+    kAnd,
+    kEqual,
+    kUnequal,
+    kLess,
+    kLessOrEqual,
+    kGreater,
+    kGreaterOrEqual,
+    kAdd,
+    kSubtract,
+    kMultiply,
+    kDivide,
+    kModulo,
+    kPower,
+  };
+  struct Step {
+    Op op;
+    size_t column = 0;
+    Value constant{};
+  };
+  using ColumnFinder = absl::FunctionRef<std::optional<size_t>(std::string_view name)>;
+
+  // Returns the error without a code, or "".
+  [[nodiscard]] std::string Parse(std::string_view text, const Parameters& parameters,
+                                  ColumnFinder find);
+  [[nodiscard]] Value Evaluate(std::span<const Value> columns, Slice& slice) const;
+
+ private:
+  std::vector<Step> steps_;
+};
+
+[[nodiscard]] bool IsTrue(const Value& value);
+
+}  // namespace kvorum::store::search

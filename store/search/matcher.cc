@@ -1,0 +1,220 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "store/search/matcher.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "store/command/same_math.h"
+
+namespace kvorum::store::search {
+namespace {
+
+// The parameters k1 and b of BM25.
+constexpr double kSaturation = 1.2;
+constexpr double kLengthShare = 0.75;
+
+// A word clause, and the number of the operand that contains it.
+using WordPlaces = std::vector<std::pair<uint32_t, size_t>>;
+
+void ListWords(const Query& query, const Condition& condition, size_t place, WordPlaces& words) {
+  if (condition.op == Condition::Op::kTerms && query.terms[condition.clause].is_word)
+    words.emplace_back(condition.clause, place);
+  if (condition.op != Condition::Op::kAnd && condition.op != Condition::Op::kOr) return;
+  for (const Condition& operand : condition.operands) ListWords(query, operand, place, words);
+}
+
+// Follows the shortest stretch of a text that ends at the present word and has all operands.
+class Stretch {
+ public:
+  Stretch(size_t operands, bool is_ordered)
+      : begins_(operands, kNowhere), is_ordered_(is_ordered) {}
+
+  void EndText() { std::ranges::fill(begins_, kNowhere); }
+  // The word at `position` satisfies these operands, which are ascending. Returns the number of
+  // other words in the stretch, if there is one now.
+  std::optional<size_t> Add(int64_t position, std::span<const size_t> operands) {
+    if (is_ordered_) {
+      for (size_t i = operands.size(); i-- > 0;)
+        begins_[operands[i]] = operands[i] == 0 ? position : begins_[operands[i] - 1];
+    } else {
+      begins_[std::ranges::min(operands, {}, [this](size_t one) { return begins_[one]; })] =
+          position;
+    }
+    const int64_t begin = is_ordered_ ? begins_.back() : std::ranges::min(begins_);
+    if (begin == kNowhere) return std::nullopt;
+    return static_cast<size_t>(position - begin + 1) - begins_.size();
+  }
+
+ private:
+  static constexpr int64_t kNowhere = -1;
+
+  // In order: the latest beginning of the operands up to this one. Otherwise: its latest position.
+  std::vector<int64_t> begins_;
+  bool is_ordered_;
+};
+
+}  // namespace
+
+Matcher::Matcher(const Index& index, const Query& query, const Expansion& expansion, bool scores)
+    : index_(index),
+      query_(query),
+      expansion_(expansion),
+      scores_(scores),
+      occurrences_(query.terms.size()) {
+  for (const VectorClause& clause : query.vectors) probes_.emplace_back(clause.vector);
+  if (!scores) return;
+  const auto documents = static_cast<double>(index.documents());
+  if (index.words() > 0) mean_words_ = static_cast<double>(index.words()) / documents;
+  for (size_t clause = 0; clause < query.terms.size(); ++clause) {
+    const double with_it =
+        std::min(static_cast<double>(expansion.found(clause).postings), documents);
+    rarity_.push_back(SameLog(1 + (documents - with_it + 0.5) / (with_it + 0.5)));
+  }
+}
+
+std::optional<double> Matcher::Test(RowId id, Slice& slice) {
+  if (query_.nearest && !index_.vectors(query_.vectors[query_.nearest->clause].field).Has(id))
+    return std::nullopt;
+  if (query_.keys && !query_.keys->contains(index_.row(id).key)) return std::nullopt;
+  if (query_.root.op == Condition::Op::kAll) return 0;
+  row_ = id;
+  began_at_ = slice.work;
+  slice.work += kMissWork;
+  if (!query_.terms.empty()) CountTerms(slice);
+  const std::optional<double> score = Evaluate(query_.root, slice);
+  if (!score) return std::nullopt;
+  // Nested weights can overflow, and NaN has no order.
+  return *score == 0 || index_.schema().score == 0 ? 0 : *score * index_.schema().score;
+}
+
+void Matcher::CountTerms(Slice& slice) {
+  ++tests_;
+  const std::vector<TermId>& terms = index_.row(row_).terms;
+  slice.work += std::ssize(terms);
+  for (const TermId term : terms) {
+    const Expansion::Uses* const uses = expansion_.UsesOf(term);
+    if (uses == nullptr) continue;
+    slice.work += 10 + 2 * std::ssize(uses->clauses);
+    if (!slice.Allows(slice.work - began_at_)) return;
+    for (const uint32_t clause : uses->clauses) {
+      Occurrences& seen = occurrences_[clause];
+      seen = {tests_, (seen.test == tests_ ? seen.weight : 0) + uses->weight};
+    }
+  }
+}
+
+double Matcher::ScoreOf(size_t clause) const {
+  if (!scores_ || !query_.terms[clause].is_word) return 0;
+  const double count = occurrences_[clause].weight;
+  const double length = 1 - kLengthShare + kLengthShare * index_.row(row_).words / mean_words_;
+  return rarity_[clause] * count * (kSaturation + 1) / (count + kSaturation * length);
+}
+
+std::optional<double> Matcher::Evaluate(const Condition& condition, Slice& slice) {
+  slice.work += 5;
+  const auto if_true = [](bool holds) { return holds ? std::optional(0.0) : std::nullopt; };
+  std::optional<double> score;
+  switch (condition.op) {
+    case Condition::Op::kAll:
+    case Condition::Op::kNothing:
+      return if_true(condition.op == Condition::Op::kAll);
+    case Condition::Op::kNot:
+      return if_true(!Evaluate(condition.operands.front(), slice));
+    case Condition::Op::kRange:
+    case Condition::Op::kCircle:
+      return if_true(HasNumberIn(condition, slice));
+    case Condition::Op::kVector:
+      return if_true(DistanceOf(row_, condition.clause, slice).has_value());
+    case Condition::Op::kOptional:
+      score = scores_ ? Evaluate(condition.operands.front(), slice).value_or(0) : 0;
+      break;
+    case Condition::Op::kTerms:
+      if (occurrences_[condition.clause].test == tests_) score = ScoreOf(condition.clause);
+      break;
+    case Condition::Op::kAnd:
+    case Condition::Op::kOr:
+      score = Join(condition, slice);
+      break;
+  }
+  if (score && *score != 0) score = condition.weight == 0 ? 0 : *score * condition.weight;
+  return score;
+}
+
+std::optional<double> Matcher::Join(const Condition& condition, Slice& slice) {
+  const bool needs_all = condition.op == Condition::Op::kAnd;
+  std::optional<double> sum;
+  for (const Condition& operand : condition.operands) {
+    const std::optional<double> score = Evaluate(operand, slice);
+    if ((!score && needs_all) || !slice.Allows(slice.work - began_at_)) return std::nullopt;
+    if (score) sum = sum.value_or(0) + *score;
+    if (score && !needs_all && !scores_) break;
+  }
+  const bool are_apart = needs_all && condition.proximity.is_set() && !AreClose(condition, slice);
+  return are_apart ? std::nullopt : sum;
+}
+
+bool Matcher::HasNumberIn(const Condition& condition, Slice& slice) const {
+  const std::vector<RowNumber>& numbers = index_.row(row_).numbers;
+  const bool is_circle = condition.op == Condition::Op::kCircle;
+  slice.work += std::ssize(numbers);
+  for (size_t i = 0; i < numbers.size(); ++i) {
+    if (numbers[i].field != condition.field) continue;
+    double value = numbers[i].value;
+    if (is_circle) {
+      slice.work += kMissWork;
+      value = Distance(condition.centre, Position{value, numbers[++i].value});
+    }
+    if (value >= condition.low && value <= condition.high) return true;
+  }
+  return false;
+}
+
+bool Matcher::AreClose(const Condition& conjunction, Slice& slice) const {
+  WordPlaces words;
+  size_t places = 0;
+  for (const Condition& operand : conjunction.operands) {
+    ListWords(query_, operand, places, words);
+    if (!words.empty()) places = words.back().second + 1;
+  }
+  if (places < 2) return true;
+  Stretch stretch(places, conjunction.proximity.is_ordered);
+  std::vector<size_t> satisfied;
+  const std::vector<TermId>& terms = index_.row(row_).terms;
+  slice.work += kLookupWork + std::ssize(terms) + 10 * std::ssize(words);
+  for (size_t position = 0; position < terms.size(); ++position) {
+    const Expansion::Uses* const uses = expansion_.UsesOf(terms[position]);
+    if (uses == nullptr && terms[position] != kNoId) continue;
+    slice.work += static_cast<Work>(places + (uses == nullptr ? 0 : 20 * uses->clauses.size()));
+    if (!slice.Allows(slice.work - began_at_)) break;
+    if (uses == nullptr) {
+      stretch.EndText();
+      continue;
+    }
+    satisfied.clear();
+    for (const uint32_t clause : uses->clauses) {
+      const auto word = std::ranges::lower_bound(words, clause, {}, &WordPlaces::value_type::first);
+      if (word != words.end() && word->first == clause) satisfied.push_back(word->second);
+    }
+    if (satisfied.empty()) continue;
+    const std::optional<size_t> others = stretch.Add(static_cast<int64_t>(position), satisfied);
+    if (others && *others <= conjunction.proximity.slop.value_or(SIZE_MAX)) return true;
+  }
+  return false;
+}
+
+std::optional<double> Matcher::DistanceOf(RowId id, size_t clause, Slice& slice, double most) {
+  const VectorClause& wanted = query_.vectors[clause];
+  const VectorCodes& codes = index_.vectors(wanted.field);
+  if (!codes.Has(id)) return std::nullopt;
+  most = std::min(most, wanted.radius);
+  slice.work += 10 + std::ssize(wanted.vector) / 16;
+  if (codes.LeastDistance(probes_[clause], id) > most) return std::nullopt;
+  const Field& field = index_.schema().fields[wanted.field];
+  Source source = slice.SourceOf(index_.schema(), index_.row(id).key);
+  KV_CHECK(source.Read(field, values_).empty() && values_.numbers.size() == wanted.vector.size());
+  slice.work += source.work() + std::ssize(wanted.vector);
+  const double distance = search::DistanceOf(field.vector.metric, wanted.vector, values_.numbers);
+  return distance <= most ? std::optional(distance) : std::nullopt;
+}
+
+}  // namespace kvorum::store::search

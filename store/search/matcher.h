@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Tests one row against a query. This alone defines what a query matches; everything else only
+// spares tests.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <vector>
+
+#include "store/search/expansion.h"
+
+namespace kvorum::store::search {
+
+class Matcher {
+ public:
+  // The expansion must be complete whenever a row is tested. Scores use the index's statistics as
+  // they are now. Without `scores`, each is 0.
+  Matcher(const Index& index, const Query& query, const Expansion& expansion, bool scores);
+
+  // The score of a live row. Nothing: it does not match. KNN only requires that it has a vector.
+  std::optional<double> Test(RowId id, Slice& slice);
+  // Of the row's vector to that of a clause. Nothing: it has none, or the distance is beyond the
+  // clause's radius or `most`.
+  std::optional<double> DistanceOf(RowId id, size_t clause, Slice& slice, double most = HUGE_VAL);
+
+ private:
+  // How often a clause occurs in the row that is being tested.
+  struct Occurrences {
+    uint64_t test = 0;  // the other field is outdated unless this is `tests_`
+    double weight = 0;
+  };
+
+  void CountTerms(Slice& slice);
+  std::optional<double> Evaluate(const Condition& condition, Slice& slice);
+  std::optional<double> Join(const Condition& condition, Slice& slice);
+  [[nodiscard]] double ScoreOf(size_t clause) const;
+  [[nodiscard]] bool HasNumberIn(const Condition& condition, Slice& slice) const;
+  [[nodiscard]] bool AreClose(const Condition& conjunction, Slice& slice) const;
+
+  const Index& index_;
+  const Query& query_;
+  const Expansion& expansion_;
+  bool scores_;
+  std::vector<double> rarity_;  // by term clause
+  double mean_words_ = 1;
+  std::vector<VectorProbe> probes_;  // by vector clause
+  std::vector<Occurrences> occurrences_;
+  uint64_t tests_ = 0;
+  RowId row_ = kNoId;
+  Work began_at_ = 0;  // the slice's work before this test
+  FieldValues values_;
+};
+
+}  // namespace kvorum::store::search

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The steps of FT.AGGREGATE: what is loaded from each match, and the stages that follow. Once the
+// tuples are loaded, it needs neither the index nor the keys.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "store/search/arguments.h"
+#include "store/search/property.h"
+#include "store/search/stages.h"
+
+namespace kvorum::store::search {
+
+// A step with its arguments. Steps are compiled after the query, whose options may follow them.
+struct PipelineStep {
+  enum class Kind : uint8_t { kLoad, kLoadAll, kApply, kFilter, kGroup, kReduce, kSort, kLimit };
+
+  Kind kind;
+  Argv words{};
+  std::string_view text{};                 // an expression, or the name of a reducer
+  std::optional<std::string_view> name{};  // after AS
+  size_t offset = 0;
+  size_t count = 0;
+};
+// Nothing: the next argument begins no step.
+[[nodiscard]] std::optional<PipelineStep> TakePipelineStep(Arguments& in);
+
+class Pipeline {
+ public:
+  // Returns the error without a code, or "".
+  [[nodiscard]] std::string Compile(std::span<const PipelineStep> steps, const Schema& schema,
+                                    const Query& query, const Parameters& parameters,
+                                    bool adds_scores);
+
+  [[nodiscard]] Tuple Load(Loader& loader, Slice& slice) const;
+  // The input. Then the output, once Advance was true.
+  [[nodiscard]] Tuples& tuples() { return tuples_; }
+  // True: all stages have run.
+  bool Advance(Slice& slice);
+
+  [[nodiscard]] const std::vector<std::string>& columns() const { return columns_; }
+  // The number of tuples before the last LIMIT or MAX, or else that of the output.
+  [[nodiscard]] size_t total() const { return total_.value_or(tuples_.all().size()); }
+  [[nodiscard]] size_t bytes() const;
+
+ private:
+  class Compiler;
+
+  struct Planned {
+    std::unique_ptr<Stage> stage;
+    size_t columns;  // of its input, and of what it sets
+  };
+
+  std::vector<std::pair<Property, size_t>> loads_;  // with the column
+  bool loads_all_ = false;
+  size_t loaded_columns_ = 0;
+  std::vector<Planned> stages_;
+  std::vector<std::string> columns_;
+  size_t stage_ = 0;
+  size_t taken_ = 0;  // by that stage
+  Tuples tuples_;
+  Tuples next_;
+  std::optional<size_t> total_;
+};
+
+}  // namespace kvorum::store::search

@@ -1,0 +1,184 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "store/search/run.h"
+
+#include <algorithm>
+
+#include "store/users/user.h"
+
+namespace kvorum::store::search {
+namespace {
+
+constexpr std::string_view kScorers[] = {"TFIDF",        "TFIDF.DOCNORM", "BM25",   "BM25STD",
+                                         "BM25STD.NORM", "BM25STD.TANH",  "DISMAX", "DOCSCORE"};
+// A small query runs however much memory the others use.
+constexpr size_t kAlwaysAllowedBytes = size_t{1} << 20;
+
+class Run final : public SlicedRead {
+ public:
+  explicit Run(const Call& call)
+      : began_at_(call.display_now()), memory_(call.context().search->query_bytes()) {}
+
+  // Writes the reply if it returns kNothing.
+  Needs Continue(Call& call, absl::FunctionRef<std::unique_ptr<Job>()> make, Work most_work) {
+    const size_t most_bytes = std::min<uint64_t>(call.most_scratch(), SIZE_MAX / 2);
+    Slice slice{.database = call.Db(),
+                .now = call.now(),
+                .most_bytes = std::max(most_bytes - std::min(most_bytes, memory_.of_others()),
+                                       kAlwaysAllowedBytes),
+                .most_work = most_work};
+    const size_t begin = call.reply.size();
+    const Needs next = Step(call, make, slice);
+    if (next != Needs::kNothing && job_->timeout_ms != 0 &&
+        call.display_now() - began_at_ > static_cast<UnixMs>(job_->timeout_ms))
+      slice.Fail("ERR the query has exceeded its TIMEOUT");
+    memory_.Set(job_ == nullptr ? 0 : job_->bytes());
+    if (next == Needs::kNothing ? slice.error.empty() : slice.HasRoomFor(job_->bytes()))
+      return next;
+    job_.reset();
+    memory_.Set(0);
+    call.reply.Truncate(begin);
+    call.reply.Error(slice.error);
+    return Needs::kNothing;
+  }
+
+ private:
+  Needs Step(Call& call, absl::FunctionRef<std::unique_ptr<Job>()> make, Slice& slice) {
+    if (job_ == nullptr || !job_->has_left_index()) {
+      LocalIndex* const local = Bind(call, make, slice);
+      if (local == nullptr) return Needs::kNothing;
+      if (!call.context().search->CatchUp(*local, call.keyspace(), job_->needs_exact_counts(),
+                                          slice.work, slice.most_work) ||
+          !job_->Advance(*local->index, slice))
+        return Needs::kSlice;
+      // Against the present time, steady expiry could hold a query for ever.
+      const Row* const first = local->index->FirstToExpire();
+      if (first != nullptr && call.keyspace().expires() &&
+          *first->deadline <= std::min(began_at_, call.display_now()))
+        return Needs::kEntry;
+    }
+    return job_->Finish(call, slice) ? Needs::kNothing : Needs::kSlice;
+  }
+
+  // Null: the slice has an error, or it was written.
+  LocalIndex* Bind(Call& call, absl::FunctionRef<std::unique_ptr<Job>()> make, Slice& slice) {
+    if (!IsInDatabaseZero(call)) return nullptr;
+    const auto* const definition = call.keyspace().indexes().Find(call.Arg(1));
+    if (definition == nullptr) {
+      // Programs compare this text.
+      slice.Fail(std::string(call.Arg(1).substr(0, kErrorEchoBytes)) + ": no such index");
+      return nullptr;
+    }
+    LocalIndex& local = call.context().search->all().find(definition->first)->second;
+    if (local.schema == nullptr) slice.Fail("ERR the definition of this index is invalid");
+    if (call.group().IsSharded()) slice.Fail("ERR a cluster of several shards cannot search");
+    if (!slice.error.empty() || !MayUsePrefixes(call, *local.schema, /*writes=*/false))
+      return nullptr;
+    if (local.index == nullptr) {
+      slice.Fail("OOM this node has too little free memory for the index");
+    } else if (job_ == nullptr || serial_ != local.serial) {
+      ++local.uses;
+      serial_ = local.serial;
+      job_ = make();
+      if (const std::string error = job_->Prepare(call.argv, local.schema); !error.empty())
+        slice.Fail("ERR " + error);
+    }
+    return slice.error.empty() ? &local : nullptr;
+  }
+
+  UnixMs began_at_;
+  MemoryShare memory_;
+  uint64_t serial_ = 0;
+  std::unique_ptr<Job> job_;
+};
+
+// In a transaction. No later step sees the reply, so nodes may differ.
+void RunWithoutPause(Call& call, absl::FunctionRef<std::unique_ptr<Job>()> make) {
+  constexpr Work kParts = 4;
+  Run run(call);
+  SlicedRead::Needs needs = SlicedRead::Needs::kSlice;
+  for (Work part = 0; part < kParts && needs == SlicedRead::Needs::kSlice; ++part)
+    needs = run.Continue(call, make, kMaxUnslicedWork / kParts);
+  if (needs == SlicedRead::Needs::kNothing) return;
+  // The transaction was tried as a read, and now goes through the log.
+  if (needs == SlicedRead::Needs::kEntry && !call.is_in_log()) *call.context().met_overdue = true;
+  call.reply.Error(
+      "ERR the query is too long for a transaction, or its index is being built: send it alone");
+}
+
+}  // namespace
+
+void RunJob(Call& call, absl::FunctionRef<std::unique_ptr<Job>()> make) {
+  if (!call.reply.wanted()) return;
+  Engine& engine = *call.context().search;
+  engine.Follow(call.context().keyspace);
+  std::unique_ptr<SlicedRead>* const read = call.context().sliced;
+  if (read == nullptr) return RunWithoutPause(call, make);
+  if (*read == nullptr) *read = std::make_unique<Run>(call);
+  (*read)->needs = static_cast<Run&>(**read).Continue(call, make, engine.slice_work);
+}
+
+bool IsInDatabaseZero(Call& call) {
+  if (call.database() != 0) call.reply.Error("ERR search indexes exist only in database 0");
+  return call.database() == 0;
+}
+
+bool MayUsePrefixes(Call& call, const Schema& schema, bool writes) {
+  const User* const user = call.user();
+  if (user == nullptr || user->AllowsPrefixes(call.row(), call.argv, schema.prefixes, writes))
+    return true;
+  call.NoteDenied({Denial::Reason::kKey, schema.prefixes.front() + "*"}, /*by_script=*/false);
+  call.reply.Error(std::string("NOPERM this user may not ") + (writes ? "write" : "read") +
+                   " all keys with the prefixes of this index");
+  return false;
+}
+
+bool TakeQueryOption(Arguments& in, const Schema& schema, QueryOptions& options, Job& job) {
+  constexpr size_t kLastDialect = 4;
+  if (in.Take("PARAMS")) {
+    const Argv words = in.List(2 * kMaxQueryTerms);
+    if (words.size() % 2 != 0) in.Fail("PARAMS needs a value for each name");
+    for (size_t i = 0; i + 1 < words.size(); i += 2) options.parameters[words[i]] = words[i + 1];
+  } else if (in.Take("DIALECT")) {
+    options.dialect = in.Number(1, kLastDialect);
+  } else if (in.Take("VERBATIM")) {
+    options.is_verbatim = true;
+  } else if (in.Take("TIMEOUT")) {
+    job.timeout_ms = in.Number(0, INT64_MAX);
+  } else if (in.Take("SLOP")) {
+    options.proximity.slop = in.Number(0, UINT32_MAX);
+  } else if (in.Take("INORDER")) {
+    options.proximity.is_ordered = true;
+  } else if (in.Take("LANGUAGE")) {
+    if (!resp::EqualsIgnoreCase(in.Next(), schema.language))
+      in.Fail("a query must have the LANGUAGE of its index");
+  } else if (in.Take("SCORER")) {
+    if (std::ranges::none_of(kScorers, [&in](std::string_view name) { return in.Take(name); }))
+      in.Fail("no such scorer " + Quoted(in.Next()));
+  } else {
+    return false;
+  }
+  return true;
+}
+
+void NoteMatchIsRead(Call& call, std::string_view key) {
+  if (call.context().touches) call.context().keyspace.NoteRead(0, *call.Db()->Find(key));
+}
+
+void BeginResults(size_t total, size_t results, resp::Reply& reply) {
+  reply.Map(5);
+  reply.Simple("attributes");
+  reply.Array(0);
+  reply.Simple("total_results");
+  reply.Integer(static_cast<int64_t>(total));
+  reply.Simple("format");
+  reply.Simple("STRING");
+  reply.Simple("results");
+  reply.Array(results);
+}
+
+void EndResults(resp::Reply& reply) {
+  reply.Simple("warning");
+  reply.Array(0);
+}
+
+}  // namespace kvorum::store::search

@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "store/search/scan.h"
+
+#include <algorithm>
+#include <array>
+
+#include "base/prefetch.h"
+
+namespace kvorum::store::search {
+
+Scan::Scan(Index& index, const Query& query, bool scores, Collector& collector)
+    : index_(index),
+      query_(query),
+      scores_(scores),
+      collector_(collector),
+      expansion_(index, query) {
+  index.Watch(*this);
+}
+
+Scan::~Scan() {
+  if (is_watching_) index_.Unwatch(*this);
+}
+
+void Scan::RowAdded(RowId id) {
+  if (is_added_.Add(id)) added_.push_back(id);
+}
+
+void Scan::RowRemoved(RowId id) {
+  if (!matched_.Remove(id)) return;
+  --matches_;
+  collector_.Remove(id);
+}
+
+bool Scan::Advance(Slice& slice) {
+  // Without this reserve, the changes between two slices could take all of each.
+  constexpr Work kSlicesForChanges = 3;
+  const Work reserve = next_ == kNoId ? kSlicesForChanges * slice.most_work : 0;
+  slice.most_work += reserve;
+  if (!expansion_.Advance(slice)) return false;
+  if (!matcher_) {
+    matcher_.emplace(index_, query_, expansion_, scores_);
+    candidates_.emplace(index_, query_, expansion_, slice);
+  }
+  return candidates_->Advance(slice) && TestCandidates(slice) && TestAdded(slice);
+}
+
+bool Scan::TestAdded(Slice& slice) {
+  for (; !added_.empty() && !slice.IsOver(); added_.pop_back()) {
+    is_added_.Remove(added_.back());
+    Test(added_.back(), slice);
+    ++tested_additions_;
+  }
+  constexpr size_t kMostPasses = 4;
+  constexpr size_t kAlwaysTested = 100'000;
+  if (!added_.empty() && tested_additions_ > kMostPasses * index_.documents() + kAlwaysTested)
+    slice.Fail("TRYAGAIN the documents change faster than this query can test them");
+  return added_.empty() && slice.error.empty();
+}
+
+// Rows are fetched in groups, so that the thread waits for memory once for each group.
+bool Scan::TestCandidates(Slice& slice) {
+  const Bits& rows = candidates_->rows();
+  const bool reads_rows = query_.root.op != Condition::Op::kAll || !query_.nearest;
+  std::array<RowId, 16> group{};
+  while (next_ != kNoId && !slice.IsOver()) {
+    size_t size = 0;
+    for (RowId id = rows.Next(next_); id != kNoId && size < group.size(); id = rows.Next(id + 1)) {
+      group[size++] = id;
+      if (reads_rows && index_.live().Has(id)) PrefetchLine(&index_.row(id).terms);
+    }
+    for (size_t i = 0; i < size && reads_rows; ++i) {
+      if (!index_.live().Has(group[i])) continue;
+      const Row& row = index_.row(group[i]);
+      PrefetchLine(row.terms.data());
+      PrefetchLine(row.numbers.data());
+    }
+    size_t done = 0;
+    for (; done < size && !slice.IsOver(); ++done) {
+      if (!query_.vectors.empty() && done + 2 < size)
+        index_.vectors(query_.vectors.back().field).Prefetch(group[done + 2]);
+      Test(group[done], slice);
+    }
+    next_ = done < size ? group[done] : size < group.size() ? kNoId : group.back() + 1;
+  }
+  return next_ == kNoId;
+}
+
+void Scan::Test(RowId id, Slice& slice) {
+  slice.work += 10;
+  if (!index_.live().Has(id) || matched_.Has(id)) return;
+  const std::optional<double> score = matcher_->Test(id, slice);
+  if (!score) return;
+  matched_.Add(id);
+  ++matches_;
+  collector_.Add(id, *score, *matcher_, slice);
+}
+
+size_t Scan::bytes() const {
+  return expansion_.bytes() + (candidates_ ? candidates_->bytes() : 0) + matched_.bytes() +
+         is_added_.bytes() + added_.size() * sizeof(RowId);
+}
+
+bool NeedsExactCounts(const Query& query, bool scores) {
+  return scores && std::ranges::any_of(query.terms, &TermClause::is_word);
+}
+
+}  // namespace kvorum::store::search

@@ -1,0 +1,209 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// FT.SEARCH.
+#include <algorithm>
+#include <utility>
+
+#include "store/search/ranking.h"
+#include "store/search/run.h"
+#include "store/search/search_tables.h"
+
+namespace kvorum::store::search {
+namespace {
+
+class SearchJob final : public Job {
+ public:
+  std::string Prepare(Argv argv, const std::shared_ptr<const Schema>& schema) override {
+    schema_ = schema;
+    Arguments in(argv.subspan(3));
+    QueryOptions options;
+    Named named;
+    while (in.HasMore()) {
+      if (!TakeQueryOption(in, *schema, options, *this)) TakeOption(in, options, named);
+    }
+    if (offset_ + limit_ > kMaxResults) in.Fail("LIMIT ends beyond " + std::to_string(kMaxResults));
+    if (in.ok()) in.Fail(ParseQuery(argv[2], *schema, options, query_));
+    if (!in.ok()) return in.error();
+    as_arrays_ = options.dialect >= 3;
+    return FindProperties(named);
+  }
+
+  [[nodiscard]] bool needs_exact_counts() const override {
+    return !ranking_ && NeedsExactCounts(query_, scores());
+  }
+
+  bool Advance(Index& index, Slice& slice) override {
+    index_ = &index;
+    if (!ranking_)
+      ranking_.emplace(index, query_, order_ ? &*order_ : nullptr,
+                       limit_ == 0 ? 0 : offset_ + limit_, scores());
+    return ranking_->Advance(slice);
+  }
+
+  bool Finish(Call& call, Slice& slice) override {
+    const std::vector<const Ranking::Hit*> best = ranking_->Best(slice);
+    const auto page = std::span(best).subspan(std::min(offset_, best.size()));
+    const size_t parts = 1 + (shows_scores_ ? 1 : 0) + (shows_content_ ? 1 : 0);
+    resp::Reply& reply = call.reply;
+    if (IsResp3(reply)) {
+      BeginResults(ranking_->matches(), page.size(), reply);
+    } else {
+      reply.Array(1 + parts * page.size());
+      reply.Integer(static_cast<int64_t>(ranking_->matches()));
+    }
+    const auto label = [&reply](std::string_view name) {
+      if (IsResp3(reply)) reply.Simple(name);
+    };
+    for (const Ranking::Hit* const hit : page) {
+      if (!reply.wanted() || !slice.error.empty()) break;
+      NoteMatchIsRead(call, hit->key);
+      if (IsResp3(reply)) reply.Map(parts + 1);
+      label("id");
+      reply.Bulk(hit->key);
+      if (shows_scores_) label("score");
+      if (shows_scores_) reply.Double(hit->score);
+      if (shows_content_) label("extra_attributes");
+      if (shows_content_) ReplyContent(*hit, reply, slice);
+      label("values");
+      if (IsResp3(reply)) reply.Array(0);
+    }
+    if (IsResp3(reply)) EndResults(reply);
+    return true;
+  }
+
+  [[nodiscard]] size_t bytes() const override { return ranking_ ? ranking_->bytes() : 0; }
+
+ private:
+  // These can be resolved only after the query, which names its distances.
+  struct Named {
+    std::optional<std::string_view> sort;
+    bool descends = false;
+    std::optional<Argv> returned;
+  };
+
+  [[nodiscard]] bool scores() const {
+    return limit_ > 0 && (shows_scores_ || (!order_ && !query_.nearest));
+  }
+
+  void TakeOption(Arguments& in, QueryOptions& options, Named& named) {
+    if (in.Take("NOCONTENT")) {
+      shows_content_ = false;
+    } else if (in.Take("WITHSCORES")) {
+      shows_scores_ = true;
+    } else if (in.Take("RETURN")) {
+      named.returned = in.List(3 * kMaxColumns);
+    } else if (in.Take("SORTBY")) {
+      named.sort = in.Next();
+      named.descends = !in.Take("ASC") && in.Take("DESC");
+    } else if (in.Take("LIMIT")) {
+      offset_ = in.Number(0, kMaxResults);
+      limit_ = in.Number(0, kMaxResults);
+    } else if (in.Take("INKEYS")) {
+      options.keys = in.List(kMaxQueryTerms);
+    } else if (in.Take("INFIELDS")) {
+      options.fields = in.List(kMaxFields);
+    } else if (in.Take("FILTER")) {
+      options.filters.push_back({in.Next(), in.Next(), in.Next()});
+    } else if (!in.Take("WITHCOUNT") && !in.Take("WITHOUTCOUNT")) {  // the count is always exact
+      in.RefuseNext();
+    }
+  }
+
+  void Return(Property property) {
+    if (std::ranges::count(returned_, property.name, &Property::name) == 0)
+      returned_.push_back(std::move(property));
+  }
+
+  std::string FindProperties(const Named& named) {
+    std::string error;
+    if (named.sort) {
+      const std::string_view name = named.sort->substr(named.sort->starts_with('@') ? 1 : 0);
+      order_ = {FindProperty(name, *schema_, query_, error), named.descends};
+      if (order_->property.kind == Property::Kind::kOther)
+        return "SORTBY needs a field of the schema or a distance, not " + Quoted(name);
+    }
+    returns_all_ = !named.returned;
+    if (returns_all_) {
+      for (const VectorClause& clause : query_.vectors) {
+        if (!clause.name.empty()) Return(FindProperty(clause.name, *schema_, query_, error));
+      }
+      if (order_) Return(order_->property);
+      return error;
+    }
+    Arguments in(*named.returned);
+    shows_content_ &= in.HasMore();
+    while (in.HasMore()) {
+      Property property = FindProperty(in.Next(), *schema_, query_, error);
+      if (in.Take("AS")) property.name = in.Next();
+      Return(std::move(property));
+    }
+    return in.ok() ? error : in.error();
+  }
+
+  void ReplyContent(const Ranking::Hit& hit, resp::Reply& reply, Slice& slice) {
+    Loader loader(*index_, hit.row, hit.score, ranking_->matcher(), as_arrays_, slice);
+    content_.clear();
+    resp::Reply pairs = reply.To(&content_);
+    size_t count = 0;
+    for (const Property& property : returned_) {
+      const Value value = pairs.wanted() ? loader.Load(property) : Value();
+      if (value.is_missing()) continue;
+      ++count;
+      pairs.Bulk(property.name);
+      ReplyValue(value, pairs);
+    }
+    if (returns_all_) {
+      loader.LoadAll([&](std::string_view name, std::string_view value) {
+        if (std::ranges::count(returned_, name, &Property::name) > 0) return;
+        ++count;
+        pairs.Bulk(name);
+        pairs.Bulk(value);
+      });
+    }
+    reply.Map(count);
+    reply.Append(pairs);
+  }
+
+  std::shared_ptr<const Schema> schema_;
+  Query query_;
+  std::optional<SortOrder> order_;
+  size_t offset_ = 0;
+  size_t limit_ = 10;
+  bool shows_content_ = true;
+  bool shows_scores_ = false;
+  bool as_arrays_ = false;
+  bool returns_all_ = true;  // after `returned_`
+  std::vector<Property> returned_;
+  const Index* index_ = nullptr;
+  std::optional<Ranking> ranking_;
+  std::string content_;
+};
+
+void FtSearch(Call& call) {
+  RunJob(call, [] { return std::make_unique<SearchJob>(); });
+}
+
+constexpr CommandRow kRows[] = {
+    {.name = "ft.search",
+     .level = kModulesLevel,
+     .arity = -3,
+     .route = Route::kRead,
+     .flags = kReadFlags | kFlagSliced,
+     .docs = {"Returns the documents that match a query.", "8.0.0", "search",
+              "O(N), for N candidates. Other clients are served meanwhile."},
+     .syntax = "index:string query:string [NOCONTENT] [VERBATIM] [WITHSCORES] "
+               "[FILTER field min:double max:double] [INKEYS count name [name ...]] "
+               "[INFIELDS count field [field ...]] [RETURN count property [property ...]] "
+               "[SLOP slop:integer] [INORDER] [SCORER scorer] [SORTBY property [ASC | DESC]] "
+               "[LIMIT offset count] [PARAMS count name value [name value ...]] "
+               "[TIMEOUT milliseconds] [DIALECT dialect:integer]",
+     .handler = FtSearch,
+     .reach = Reach::kKnownWhenRun},
+};
+static_assert(ValidRows(kRows));
+
+}  // namespace
+
+std::span<const CommandRow> QueryCommands() { return kRows; }
+
+}  // namespace kvorum::store::search

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The records of an aggregation, and the memory that queries and cursors use.
+#pragma once
+
+#include <cstddef>
+#include <deque>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "store/search/value.h"
+
+namespace kvorum::store::search {
+
+// A share in a total, which may outlive the engine that shows it.
+class MemoryShare {
+ public:
+  explicit MemoryShare(std::shared_ptr<size_t> total) : total_(std::move(total)) {}
+  MemoryShare(const MemoryShare&) = delete;
+  MemoryShare& operator=(const MemoryShare&) = delete;
+  ~MemoryShare() { Set(0); }
+
+  void Set(size_t bytes) { *total_ += bytes - std::exchange(bytes_, bytes); }
+  [[nodiscard]] size_t of_others() const { return *total_ - bytes_; }
+
+ private:
+  std::shared_ptr<size_t> total_;
+  size_t bytes_ = 0;
+};
+
+struct Tuple {
+  std::vector<Value> values;                                // by column
+  std::vector<std::pair<std::string, std::string>> others;  // from LOAD *
+
+  [[nodiscard]] size_t bytes() const {
+    size_t sum = sizeof(Tuple);
+    for (const Value& value : values) sum += value.bytes();
+    for (const auto& other : others)
+      sum += sizeof(other) + other.first.size() + other.second.size();
+    return sum;
+  }
+};
+
+class Tuples {
+ public:
+  void Push(Tuple tuple) {
+    bytes_ += tuple.bytes();
+    all_.push_back(std::move(tuple));
+  }
+  Tuple Pop() {
+    Tuple first = std::move(all_.front());
+    all_.pop_front();
+    bytes_ -= first.bytes();
+    return first;
+  }
+  [[nodiscard]] const std::deque<Tuple>& all() const { return all_; }
+  [[nodiscard]] bool empty() const { return all_.empty(); }
+  [[nodiscard]] size_t bytes() const { return bytes_; }
+
+ private:
+  std::deque<Tuple> all_;
+  size_t bytes_ = 0;
+};
+
+}  // namespace kvorum::store::search
