@@ -1,6 +1,6 @@
 kvorum_library(tool COLD
   SOURCES archive_reader.cc arguments.cc backup.cc backup_check.cc clean_break.cc cluster_backup.cc
-          compare.cc export.cc history.cc large_key.cc manifest.cc
+          compare.cc export.cc history.cc index_commands.cc large_key.cc manifest.cc
           migrate.cc new_cluster.cc new_file.cc redis_file.cc remote.cc restore_keys.cc scratch_folder.cc
           routed_client.cc cluster_client.cc skip_list.cc source_check.cc spool.cc state.cc status.cc
           command_table.cc verify.cc cluster_job.cc data_directory.cc init.cc member.cc new_nodes.cc node_files.cc

@@ -5,12 +5,14 @@
 
 #include "server/tool/commands.h"
 #include "server/tool/history.h"
+#include "server/tool/index_commands.h"
 #include "server/tool/manifest.h"
 #include "server/tool/new_file.h"
 #include "server/tool/state.h"
 #include "store/entry/import.h"
 #include "store/keys/rdb_writer.h"
 #include "store/keyspace/glob.h"
+#include "store/keyspace/index_definitions.h"
 
 namespace kvorum::server {
 
@@ -69,6 +71,8 @@ Status ExportRdb(const ToolArguments& arguments) {
     if (Status status = WriteKeys(*state.value(), arguments, filter, writer, file); !status.ok())
       return status;
     if (sources.value().size() == 1) missing = MissingSlots(state.value()->group().own.slots);
+    PrintIndexCommands(file.report(), "The file has no search indexes. These commands define them:",
+                       state.value()->indexes().Commands());
     if (&source == &sources.value().back()) writer.Finish(state.value()->functions());
   }
   Status status = file.Append(writer.Take());

@@ -14,6 +14,7 @@
 #include "server/import/redis_cluster.h"
 #include "server/tool/commands.h"
 #include "server/tool/compare.h"
+#include "server/tool/index_commands.h"
 #include "server/tool/migration_ends.h"
 #include "server/tool/source_check.h"
 #include "store/keyspace/limits.h"
@@ -80,6 +81,11 @@ class Migration {
       return status;
     if (Status status = PermissionFrom(target_.Infos().status()); !status.ok()) return status;
     WarnOfMissingFeatures(source_.At(source_.servers().front()), target_.any());
+    indexes_ = IndexCommandsOf(source_.At(source_.servers().front()));
+    PrintIndexCommands(std::cerr,
+                       "warning: search indexes and their aliases are not migrated. Queries fail "
+                       "until you send these commands to Kvorum, after the cutover:",
+                       indexes_);
 
     std::cout << "2. Replicating; clients keep using Redis" << std::endl;
     Status status = Replicate();
@@ -231,6 +237,7 @@ class Migration {
 
   [[nodiscard]] Status Confirm() const {
     if (confirmed_) return Status::Ok();
+    if (!indexes_.empty()) std::cerr << "The search indexes above must be defined again. ";
     std::cerr << "Kvorum is in sync with Redis. Pause writes on Redis and cut over now? (yes/no) ";
     std::string answer;
     std::cin >> answer;
@@ -291,6 +298,7 @@ class Migration {
                   ". Redis is still paused: send REPLICAOF NO ONE to Kvorum again"};
     }
     std::cout << "Done. Point your clients to Kvorum. Writes on Redis stay paused for 24 hours.\n";
+    PrintIndexCommands(std::cout, "First define the search indexes on Kvorum:", indexes_);
     return Status::Ok();
   }
 
@@ -299,6 +307,7 @@ class Migration {
   bool from_cluster_ = false;
   steady_clock::time_point worked_at_;
   std::optional<ValueComparison> comparison_;
+  std::vector<Command> indexes_;
   NodeAddress from_;
   uint64_t keys_to_compare_;
   bool confirmed_;

@@ -11,6 +11,7 @@
 #include "server/net/clocks.h"
 #include "server/tool/commands.h"
 #include "server/tool/history.h"
+#include "server/tool/index_commands.h"
 #include "server/tool/large_key.h"
 #include "server/tool/manifest.h"
 #include "server/tool/redis_file.h"
@@ -18,6 +19,7 @@
 #include "server/tool/slot_merge.h"
 #include "server/tool/state.h"
 #include "store/keyspace/glob.h"
+#include "store/keyspace/index_definitions.h"
 #include "store/keyspace/slot.h"
 
 namespace kvorum::server {
@@ -196,7 +198,12 @@ Status RestoreKeysIn(const std::string& source, const RecoveryPoint& point, KeyC
 }  // namespace
 
 Status RestoreKeysOf(store::Machine& state, const KeyChoice& choice, RoutedClient& target) {
-  return KeyRestorer(state, choice, target).Run();
+  Status status = KeyRestorer(state, choice, target).Run();
+  if (status.ok() && (choice.databases & 1) != 0) {
+    PrintIndexCommands(std::cout, "Search indexes are not restored. These commands define them:",
+                       state.indexes().Commands());
+  }
+  return status;
 }
 
 Status RestoreKeys(const ToolArguments& arguments) {

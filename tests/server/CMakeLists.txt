@@ -13,14 +13,14 @@ kvorum_test(server_test
     tracking_test.cc transactions_test.cc turn_test.cc users_test.cc waiting_test.cc
     first_level_test.cc stream_readers_test.cc waiter_holds_test.cc
     archive_test.cc replicas_test.cc client_memory_test.cc memory_guard_test.cc
-    memory_limits_test.cc key_holds_test.cc shard_scope_test.cc
+    memory_limits_test.cc index_commands_test.cc key_holds_test.cc shard_scope_test.cc
     withheld_replies_test.cc mixed_pipelines_test.cc unlogged_writes_test.cc
     abandoned_writes_test.cc cut_off_test.cc counting_test.cc diagnosis_test.cc
     client_filter_test.cc one_server_test.cc far_messages_test.cc route_test.cc clocks_test.cc
     full_disk_test.cc
     service_dir_test.cc waiter_order_test.cc follower_clients_test.cc audit_log_test.cc
     save_test.cc scheduling_test.cc socket_budget_test.cc tls_session_test.cc
-  LINK kvorum_server kvorum_memory_files
+  LINK kvorum_server kvorum_tool kvorum_memory_files
   PRECOMPILED <tests/server/node_fixture.h>)
 kvorum_test(restore_simulation_test SOURCES node_fixture.cc restore_simulation_test.cc
   LINK kvorum_commands kvorum_tool kvorum_memory_files)
