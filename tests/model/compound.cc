@@ -50,6 +50,14 @@ std::string Eval(const Run& run) {
     return Inner(run, {"RPUSH", run[4], run[5]});
   }
   if (run[1] == kPublishNews) return Integer(1);
+  if (run[1] == kTransfer) {
+    Inner(run, {"HINCRBY", run[3], "n", "-5"});
+    Inner(run, {"HINCRBY", run[4], "n", "6"});
+    Inner(run, {"HDEL", ReadReply(run.Text("holder")).text, "c"});
+    Inner(run, {"HSET", run[4], "c", "token"});
+    Inner(run, {"SET", "holder", run[4]});
+    return Inner(run, {"INCR", "transfers"});
+  }
   KV_CHECK(run[1] == kFailHalfway);
   Inner(run, {"INCR", run[3]});
   return "-ERR value is not an integer or out of range\r\n";

@@ -55,6 +55,12 @@ inline constexpr std::string_view kCountJob =
 inline constexpr std::string_view kFailHalfway =
     "redis.call('INCR', KEYS[1]) return redis.call('INCRBY', KEYS[1], 'x')";
 inline constexpr std::string_view kPublishNews = "redis.call('PUBLISH', 'news', ARGV[1]) return 1";
+// Raises the sum of the fields n by one, and moves the only field c to the second key.
+inline constexpr std::string_view kTransfer =
+    "redis.call('HINCRBY', KEYS[1], 'n', -5) redis.call('HINCRBY', KEYS[2], 'n', 6) "
+    "redis.call('HDEL', redis.call('GET', 'holder'), 'c') redis.call('HSET', KEYS[2], 'c', "
+    "'token') "
+    "redis.call('SET', 'holder', KEYS[2]) return redis.call('INCR', 'transfers')";
 
 // Where the workloads put members of a geo set, and what GEOHASH says there.
 struct Place {

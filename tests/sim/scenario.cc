@@ -14,7 +14,7 @@ std::vector<Scenario> AllScenarios() {
         WaitingScenarios(),    WorkScenarios(),      UserScenarios(),        ReplicaScenarios(),
         PipelineScenarios(),   TimeoutScenarios(),   ShardScenarios(),       LogScenarios(),
         SlowScenarios(),       MigrationScenarios(), MemoryScenarios(),      CaptureScenarios(),
-        SubscriberScenarios()}) {
+        SubscriberScenarios(), SearchScenarios()}) {
     all.insert(all.end(), group.begin(), group.end());
   }
   std::sort(all.begin(), all.end(),

@@ -24,6 +24,7 @@ std::span<const Scenario> SnapshotScenarios();
 std::span<const Scenario> StorageScenarios();
 std::span<const Scenario> ClientScenarios();  // time and client semantics
 std::span<const Scenario> CaptureScenarios();
+std::span<const Scenario> SearchScenarios();
 std::span<const Scenario> GroupScenarios();
 std::span<const Scenario> LeaseScenarios();
 std::span<const Scenario> LogScenarios();
