@@ -33,6 +33,7 @@ kvorum_fuzz(proxy SOURCES proxy.cc ../../server/net/proxy_header.cc LINK kvorum_
 kvorum_fuzz(import SOURCES import.cc LINK kvorum_import)
 kvorum_fuzz(entry SOURCES entry.cc LINK kvorum_store)
 kvorum_fuzz(modules SOURCES modules.cc LINK kvorum_store)
+kvorum_fuzz(search SOURCES search.cc LINK kvorum_store)
 kvorum_fuzz(commands SOURCES commands.cc LINK kvorum_side_by_side)
 kvorum_fuzz(audit SOURCES audit.cc LINK kvorum_commands)
 
