@@ -161,6 +161,17 @@ groups:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of the memory of its machine or container"
           description: "Give it more memory, or lower maxmemory."
 
+      - alert: KvorumSearchIndexWithoutMemory
+        expr: kvorum_search_indexes_without_memory > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          runbook_url: docs/troubleshooting.md#capacity-alerts
+          summary: "{{ $labels.instance }} has dropped a search index for lack of memory"
+          description: >-
+            A follower forwards the queries of that index, and a leader answers them with OOM. Give the node
+            more memory, lower maxmemory, or drop the index.
+
       - alert: KvorumDiskFull
         expr: kvorum_problem{problem="disk_full"} * on (job, instance) group_left (shard) kvorum_node_info == 1
         for: 15s

@@ -571,3 +571,18 @@ tests:
           - {labels: '{alertname="KvorumGroupsDiffer"}', value: 1}
           - {labels: '{alertname="KvorumImportFails"}', value: 1}
           - {labels: '{alertname="KvorumReplicaCannotFollow"}', value: 1}
+
+  - name: a node lacks the memory for a search index, until it builds the index again
+    interval: 1m
+    input_series:
+      - {series: 'kvorum_search_indexes_without_memory{job="kvorum",instance="a"}', values: '0x4 1x9 0x9'}
+      - {series: 'kvorum_search_indexes_without_memory{job="kvorum",instance="b"}', values: '0x24'}
+    promql_expr_test:
+      - expr: 'group by (instance) (ALERTS{alertstate="firing",alertname="KvorumSearchIndexWithoutMemory"})'
+        eval_time: 5m
+      - expr: 'group by (instance) (ALERTS{alertstate="firing",alertname="KvorumSearchIndexWithoutMemory"})'
+        eval_time: 7m
+        exp_samples:
+          - {labels: '{instance="a"}', value: 1}
+      - expr: 'group by (instance) (ALERTS{alertstate="firing",alertname="KvorumSearchIndexWithoutMemory"})'
+        eval_time: 17m
