@@ -16,8 +16,8 @@ import threading
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from peers import Client, System, kvorum, redis, resident_mib
-from side_by_side import ROOT
+from peers import Client, System, resident_mib
+from reference import add_options, heading, row, servers
 
 
 def compact(value: object) -> str:
@@ -133,35 +133,16 @@ def snapshots(system: System) -> Iterator[None]:
         thread.join()
 
 
-def row(title: str, figures: list[float], unit: str) -> str:
-    *peer, own = figures
-    cells = [f"{figure:,.{2 if figure < 100 else 0}f} {unit}" for figure in figures]
-    return f"| {title} | {' | '.join(cells + [f'**{own / other:.2f}**' for other in peer])} |"
-
-
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--redis", default="redis-server", help="the server for the modules")
-    parser.add_argument("--modules", nargs=2, metavar=("REJSON", "REDISBLOOM"), help="the files of Redis's modules")
-    parser.add_argument("--rounds", type=int, default=3)
-    parser.add_argument("--bin", default=os.path.join(ROOT, "build/release/bin"), help="folder of the programs")
-    parser.add_argument("--folder", default=os.path.join(ROOT, "build/bench"), help="where data goes")
+    add_options(parser, "rejson.so", "redisbloom.so")
     options = parser.parse_args()
-    os.makedirs(options.folder, exist_ok=True)
-    starts = [kvorum(os.path.join(os.path.abspath(options.bin), "kvorum-server"), 1, "--snapshot-log-size", "100gb",
-                     "--snapshot-log-entries", str(10**9))]
-    if options.modules:
-        loads = [word for file in options.modules for word in ("--loadmodule", os.path.abspath(file))]
-        starts.insert(0, redis([options.redis], *loads))
     bench = Bench(options)
-    print("| | Redis with the modules | Kvorum, 1 node | relative |\n|---|---|---|---|" if options.modules
-          else "| | Kvorum, 1 node |\n|---|---|")
-    with contextlib.ExitStack() as stack:
-        systems = [stack.enter_context(contextlib.closing(start(options.folder))) for start in starts]
+    with servers(options) as systems:
+        print(heading(systems))
         for load in STRING_LOADS:
             print(row(load.title, bench.times(systems, load), "µs"), flush=True)
-    with contextlib.ExitStack() as stack:
-        systems = [stack.enter_context(contextlib.closing(start(options.folder))) for start in starts]
+    with servers(options) as systems:
         print(row("memory of a document of 130 bytes, among a million", [*map(bench.bytes_per_document, systems)], "B"))
         for system in systems:
             tell(system, "FLUSHALL")

@@ -21,6 +21,7 @@ MEASUREMENT = re.compile(r"(?:<!-- measures: (?P<code>[^>]*) -->\n)?```\nbenchma
                          r"Output at commit (?P<commit>[\w, ]+):\n(?P<output>.*?)<!-- end -->", re.DOTALL)
 # Some programs begin with a paragraph that the page has in its own words.
 PREAMBLE = re.compile(r"\A(Kvorum at commit|\d+ trials each).*?\n\n", re.DOTALL)
+WITHOUT_VALKEY = ("modules", "search")
 
 
 def run(command: str) -> str:
@@ -78,7 +79,8 @@ def main() -> None:
     if options.list:
         print(*commands, sep="\n")
         return
-    newer_servers.valkey_or_exit(Path(ROOT, "build/bench"))  # in_turn.py does not fetch them
+    if any(command.split()[0] not in WITHOUT_VALKEY for command in commands):
+        newer_servers.valkey_or_exit(Path(ROOT, "build/bench"))  # in_turn.py does not fetch them
     if failed := renew(PAGE, commands, label, run):
         sys.exit("\n  ".join(["These commands have failed:", *failed]))
 

@@ -214,6 +214,12 @@ class ProgramsTest(unittest.TestCase):
                              "--large-values", "0")
         self.assertIn("| small values |", said)
 
+    def test_search(self):
+        said = self.run_tiny("search.py", "--vectors", "500", "--texts", "200", "--sizes", "100", "300",
+                             "--queries", "2", "--sets", "200", "--seconds", "0.1", "--rounds", "1")
+        for title in ("the 10 nearest of 500 vectors", "a backfill of texts", "300", "`SET` outside all prefixes"):
+            self.assertIn(f"| {title} |", said)
+
     def test_members(self):
         said = self.run_tiny("members.py", "--keys", "2000", "--rate", "200", "--seconds", "0.3")
         self.assertIn("1000 keys looked for afterwards, 0 missing", said)
