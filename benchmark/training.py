@@ -14,6 +14,7 @@ import hashlib
 import itertools
 import os
 import random
+import struct
 import sys
 import time
 from collections.abc import Iterable, Sequence
@@ -108,6 +109,38 @@ def train_many_keys(clients: Sequence[Client], seconds: float) -> None:
         drive(clients, row, KEYS, 50, seconds / 4, variants=KEYS)
 
 
+def train_search(client: Client, seconds: float) -> None:
+    """One index follows the writes, and a second one needs a backfill. Words are distributed by Zipf's law."""
+    def words(count: int, vocabulary: int) -> str:
+        return " ".join(f"Word{int(vocabulary ** random.random())}ing" for _ in range(count))
+
+    def vector() -> bytes:
+        return struct.pack("<384f", *(random.random() - 0.5 for _ in range(384)))
+
+    def nearest(among: str) -> Command:
+        return (f"{among}=>[KNN 10 @vector $point AS distance]", "PARAMS", 2, "point", vector(),
+                "SORTBY", "distance", "RETURN", 2, "distance", "body")
+
+    schema = "PREFIX 1 item: SCHEMA body TEXT tag TAG price NUMERIC vector VECTOR FLAT 6 TYPE FLOAT32 DIM 384"
+    definition = (*schema.split(), "DISTANCE_METRIC", "COSINE")
+    check(client.pipeline([("FT.CREATE", "first", *definition)]), "the index")
+    for start in range(0, 5000, 50):
+        check(client.pipeline([("HSET", f"item:{i}", "body", words(100, 20_000), "tag", f"t{i % 20}", "price",
+                                random.randrange(1000), "vector", vector()) for i in range(start, start + 50)]),
+              "the documents")
+    check(client.pipeline([("FT.CREATE", "second", *definition), ("FT.SEARCH", "second", "*")]), "the backfill")
+    kinds: list[list[Command]] = [
+        [nearest("*") for _ in range(20)], [nearest(f"(@tag:{{t{i}}})") for i in range(20)],
+        [(words(2, 1000), "NOCONTENT") for _ in range(20)],
+        [(f"@tag:{{t{i}}} @price:[200 500]", "SORTBY", "price") for i in range(20)]]
+    for kind in kinds:
+        queries = [("FT.SEARCH", "first", *query, "DIALECT", 2) for query in kind]
+        end = time.monotonic() + seconds
+        while time.monotonic() < end:
+            check(client.pipeline(queries), "a search")
+    client("FLUSHALL")
+
+
 def train_rows(cluster: Cluster, seconds: float) -> None:
     leader, follower = cluster.wait_for_leader(), cluster.wait_for_follower()
     with contextlib.ExitStack() as stack:
@@ -115,6 +148,7 @@ def train_rows(cluster: Cluster, seconds: float) -> None:
                                    for _ in range(16)] for node in (leader, follower))
         admin = at_leader[0]
         train_families(admin, seconds)
+        train_search(admin, 3 * seconds)
         check(admin.pipeline([*FAMILIES["keys"].fill(KEYS), *(("SCRIPT", "LOAD", text) for text in SCRIPTS.values()),
                               ("XGROUP", "CREATE", "events", "workers", "$", "MKSTREAM")]), "the data")
         stack.enter_context(cluster.client(leader))("SUBSCRIBE", "news")
