@@ -43,11 +43,13 @@ def node(folder, program="client.js"):
     return folder, prepare
 
 
-def python(program):
+def python(program, requirements="requirements.txt"):
+    """Each file of requirements has its own environment."""
     def prepare(folder):
-        build(["/usr/bin/python3", "-m", "venv", "venv"], folder)
-        build(["venv/bin/pip", "install", "--quiet", "--requirement", "requirements.txt"], folder)
-        return [os.path.join(folder, "venv/bin/python"), os.path.join(folder, program)]
+        venv = os.path.join(folder, "venv-" + requirements.removesuffix(".txt"))
+        build(["/usr/bin/python3", "-m", "venv", venv], folder)
+        build([f"{venv}/bin/pip", "install", "--quiet", "--requirement", requirements], folder)
+        return [f"{venv}/bin/python", os.path.join(folder, program)]
     return "libraries/python", prepare
 
 
@@ -111,7 +113,16 @@ BALANCED_ONLY = {
     "redisson": ("libraries/redisson", jedis),
     "socket.io": node("libraries/node", "socket_io.js"),
 }
-PROGRAMS = CLIENTS | LIBRARIES | BALANCED_ONLY
+
+# These use FT.* through a proxy port. They too work until the end of their standard input.
+SEARCHING = {
+    "langchain-redis": python("search_langchain.py", "requirements-search.txt"),
+    "langgraph": python("search_langgraph.py", "requirements-search.txt"),
+    "llamaindex": python("search_llamaindex.py", "requirements-llamaindex.txt"),
+    "redis-om-python": python("search_redis_om.py", "requirements-search.txt"),
+    "redisvl": python("search_redisvl.py", "requirements-search.txt"),
+}
+PROGRAMS = CLIENTS | LIBRARIES | BALANCED_ONLY | SEARCHING
 
 # These check that each command takes effect exactly once. No server can provide that on a connection that breaks
 # with a command in flight, so HAProxy sends them no connection to the leader that will be killed.
@@ -173,7 +184,8 @@ def run_client(command, mode, server):
         follower = next(n for n in cluster.nodes if n != leader)
         node = cluster.nodes[follower]
         port = node.proxy_port if mode == "plain" else node.port
-        code, lines = run_program(command + [mode, str(port), *authority], lambda: cluster.kill(leader))
+        code, lines = run_program(command + [mode, str(port), *authority], lambda: cluster.kill(leader),
+                                  stdin=subprocess.PIPE)
         return verdict(code, lines)
 
 
@@ -217,7 +229,7 @@ def run_redis_benchmark(port):
 
 def direct_modes(name: str) -> list[str]:
     if name not in CLIENTS:
-        return ["plain"] * (name in LIBRARIES)
+        return ["plain"] * (name in LIBRARIES or name in SEARCHING)
     modes = ["cluster", "plain"] + ["sentinel"] * (name in BY_SENTINEL)
     return modes + [mode + "+tls" for mode in modes if name in WITH_TLS]
 
@@ -225,6 +237,8 @@ def direct_modes(name: str) -> list[str]:
 def balanced_modes(name: str) -> list[str]:
     if name == "redis-benchmark":
         return ["haproxy"]
+    if name in SEARCHING:
+        return ["haproxy+restart"]  # which makes each node build its indexes again
     # The other programs also work before and after the fault. This one drains its queue only once.
     return ["haproxy"] * (name == "bullmq-drain") + ["haproxy+kill", "haproxy+restart"]
 
@@ -242,6 +256,8 @@ def main():
     failed = 0
     with tempfile.TemporaryDirectory(prefix="kvorum-compat-") as scratch:
         for name in names:
+            if arguments.valkey and name in SEARCHING:
+                continue  # Valkey has no FT.* without a module.
             benchmark = name == "redis-benchmark"
             command = None if benchmark else prepare(name, scratch)
             direct = direct_modes(name) if arguments.server else []
