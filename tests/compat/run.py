@@ -119,6 +119,7 @@ SEARCHING = {
     "langchain-redis": python("search_langchain.py", "requirements-search.txt"),
     "langgraph": python("search_langgraph.py", "requirements-search.txt"),
     "llamaindex": python("search_llamaindex.py", "requirements-llamaindex.txt"),
+    "redis-om-node": node("libraries/node", "redis_om.js"),
     "redis-om-python": python("search_redis_om.py", "requirements-search.txt"),
     "redisvl": python("search_redisvl.py", "requirements-search.txt"),
 }
