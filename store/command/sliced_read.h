@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "base/time.h"
 
@@ -23,7 +24,9 @@ struct SlicedRead {
   virtual ~SlicedRead() = default;
 
   Needs needs = Needs::kNothing;
-  Micros earlier_us = 0;  // for the caller: the time of the slices so far
+  // For the caller: the end of the first slice, and the time of the slices so far.
+  std::optional<Micros> began_at;
+  Micros earlier_us = 0;
 };
 
 }  // namespace kvorum::store

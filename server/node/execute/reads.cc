@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "server/config/limits.h"
 #include "server/node/execute/command_timer.h"
 #include "server/node/session/one_server.h"
 #include "store/command/opcode.h"
@@ -172,7 +173,7 @@ Reads::Outcome Reads::Execute(const Moment& moment, Session& session, const Requ
                                             &inner_, session.login.limits.get(), mode);
   const Micros took = timer.Stop(replies_.reply_bytes());
   scheduler.NoteRun(session.account, cost, took, replies_.reply_bytes());
-  if (sliced != nullptr && Continues(*sliced, took)) return Outcome::kContinues;
+  if (sliced != nullptr && Continues(session, *sliced, took, reply)) return Outcome::kContinues;
   if (!exact) {
     replies_.DropReply();
     around_.machine().reads().Forget();
@@ -197,10 +198,19 @@ Reads::Outcome Reads::Execute(const Moment& moment, Session& session, const Requ
   return Outcome::kDone;
 }
 
-// Arranges the next slice, if the read needs one.
-bool Reads::Continues(store::SlicedRead& read, Micros took) {
+// Arranges the next slice, if the read needs one. The queries of a client that times out and
+// resends would pile up, but a short one is answered after a half-close.
+bool Reads::Continues(const Session& session, store::SlicedRead& read, Micros took,
+                      resp::Reply& reply) {
   using Needs = store::SlicedRead::Needs;
   if (read.needs == Needs::kNothing) return false;
+  const Micros now = around_.now().boot_us;
+  read.began_at = read.began_at.value_or(now);
+  const bool has_closed = session.hung_up || session.account.may_have_timed_out;
+  if (has_closed && now - *read.began_at >= kPausedUs) {
+    reply.Error("ERR the query was ended, because its client has closed the connection");
+    return false;
+  }
   read.earlier_us += took;
   out_of_time_ |= read.needs == Needs::kSlice;
   if (read.needs == Needs::kSlice) return true;

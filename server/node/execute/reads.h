@@ -126,7 +126,8 @@ class Reads {
   [[nodiscard]] Moment Present(const Session& session) const;
   [[nodiscard]] Outcome Execute(const Moment& moment, Session& session, const Request& request,
                                 const store::CommandRow& row, QueuePlace place);
-  [[nodiscard]] bool Continues(store::SlicedRead& read, Micros took);
+  [[nodiscard]] bool Continues(const Session& session, store::SlicedRead& read, Micros took,
+                               resp::Reply& reply);
   [[nodiscard]] bool Skip(Session& session, const Request& request, const store::CommandRow& row,
                           QueuePlace place);
   [[nodiscard]] const RequestQueue::Item* ReadyHead(const Session& session) const;
