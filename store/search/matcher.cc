@@ -12,6 +12,7 @@ namespace {
 // The parameters k1 and b of BM25.
 constexpr double kSaturation = 1.2;
 constexpr double kLengthShare = 0.75;
+constexpr size_t kWideUnion = 8;  // operands
 
 // A word clause, and the number of the operand that contains it.
 using WordPlaces = std::vector<std::pair<uint32_t, size_t>>;
@@ -62,6 +63,7 @@ Matcher::Matcher(const Index& index, const Query& query, const Expansion& expans
       scores_(scores),
       occurrences_(query.terms.size()) {
   for (const VectorClause& clause : query.vectors) probes_.emplace_back(clause.vector);
+  FindWideUnions(query.root);
   if (!scores) return;
   const auto documents = static_cast<double>(index.documents());
   if (index.words() > 0) mean_words_ = static_cast<double>(index.words()) / documents;
@@ -70,6 +72,16 @@ Matcher::Matcher(const Index& index, const Query& query, const Expansion& expans
         std::min(static_cast<double>(expansion.found(clause).postings), documents);
     rarity_.push_back(SameLog(1 + (documents - with_it + 0.5) / (with_it + 0.5)));
   }
+}
+
+void Matcher::FindWideUnions(const Condition& condition) {
+  const std::vector<Condition>& operands = condition.operands;
+  for (const Condition& operand : operands) FindWideUnions(operand);
+  const auto is_clause = [](const Condition& one) { return one.op == Condition::Op::kTerms; };
+  if (condition.op == Condition::Op::kOr && operands.size() >= kWideUnion &&
+      std::ranges::all_of(operands, is_clause) &&
+      std::ranges::is_sorted(operands, {}, &Condition::clause))
+    wide_unions_.insert(&condition);
 }
 
 std::optional<double> Matcher::Test(RowId id, Slice& slice) {
@@ -89,6 +101,7 @@ std::optional<double> Matcher::Test(RowId id, Slice& slice) {
 
 void Matcher::CountTerms(Slice& slice) {
   ++tests_;
+  present_.clear();
   const std::vector<TermId>& terms = index_.row(row_).terms;
   slice.work += std::ssize(terms);
   for (const TermId term : terms) {
@@ -98,9 +111,12 @@ void Matcher::CountTerms(Slice& slice) {
     if (!slice.Allows(slice.work - began_at_)) return;
     for (const uint32_t clause : uses->clauses) {
       Occurrences& seen = occurrences_[clause];
+      if (seen.test != tests_) present_.push_back(clause);
       seen = {tests_, (seen.test == tests_ ? seen.weight : 0) + uses->weight};
     }
   }
+  // Scores must not depend on the order of the words, which would change their last digits.
+  if (!wide_unions_.empty()) std::ranges::sort(present_);
 }
 
 double Matcher::ScoreOf(size_t clause) const {
@@ -141,6 +157,8 @@ std::optional<double> Matcher::Evaluate(const Condition& condition, Slice& slice
 }
 
 std::optional<double> Matcher::Join(const Condition& condition, Slice& slice) {
+  if (condition.operands.size() >= kWideUnion && wide_unions_.contains(&condition))
+    return JoinPresent(condition, slice);
   const bool needs_all = condition.op == Condition::Op::kAnd;
   std::optional<double> sum;
   for (const Condition& operand : condition.operands) {
@@ -151,6 +169,18 @@ std::optional<double> Matcher::Join(const Condition& condition, Slice& slice) {
   }
   const bool are_apart = needs_all && condition.proximity.is_set() && !AreClose(condition, slice);
   return are_apart ? std::nullopt : sum;
+}
+
+std::optional<double> Matcher::JoinPresent(const Condition& any, Slice& slice) {
+  std::optional<double> sum;
+  for (auto clause = std::ranges::lower_bound(present_, any.operands.front().clause);
+       clause != present_.end() && *clause <= any.operands.back().clause; ++clause) {
+    slice.work += kMissWork / 2;
+    for (const Condition& operand :
+         std::ranges::equal_range(any.operands, size_t{*clause}, {}, &Condition::clause))
+      sum = sum.value_or(0) + Evaluate(operand, slice).value_or(0);
+  }
+  return sum;
 }
 
 bool Matcher::HasNumberIn(const Condition& condition, Slice& slice) const {
@@ -206,14 +236,18 @@ std::optional<double> Matcher::DistanceOf(RowId id, size_t clause, Slice& slice,
   const VectorClause& wanted = query_.vectors[clause];
   const VectorCodes& codes = index_.vectors(wanted.field);
   if (!codes.Has(id)) return std::nullopt;
-  most = std::min(most, wanted.radius);
-  slice.work += 10 + std::ssize(wanted.vector) / 16;
-  if (codes.LeastDistance(probes_[clause], id) > most) return std::nullopt;
   const Field& field = index_.schema().fields[wanted.field];
+  const auto rounded = [&field](double exact) {
+    return RoundDistance(field.vector.element, exact);
+  };
+  most = std::min(most, rounded(wanted.radius));
+  slice.work += 10 + std::ssize(wanted.vector) / 16;
+  if (rounded(codes.LeastDistance(probes_[clause], id)) > most) return std::nullopt;
   Source source = slice.SourceOf(index_.schema(), index_.row(id).key);
   KV_CHECK(source.Read(field, values_).empty() && values_.numbers.size() == wanted.vector.size());
   slice.work += source.work() + std::ssize(wanted.vector);
-  const double distance = search::DistanceOf(field.vector.metric, wanted.vector, values_.numbers);
+  const double distance =
+      rounded(search::DistanceOf(field.vector.metric, wanted.vector, values_.numbers));
   return distance <= most ? std::optional(distance) : std::nullopt;
 }
 

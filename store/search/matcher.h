@@ -4,6 +4,8 @@
 // spares tests.
 #pragma once
 
+#include <absl/container/flat_hash_set.h>
+
 #include <cstddef>
 #include <optional>
 #include <vector>
@@ -34,6 +36,8 @@ class Matcher {
   void CountTerms(Slice& slice);
   std::optional<double> Evaluate(const Condition& condition, Slice& slice);
   std::optional<double> Join(const Condition& condition, Slice& slice);
+  std::optional<double> JoinPresent(const Condition& any, Slice& slice);
+  void FindWideUnions(const Condition& condition);
   [[nodiscard]] double ScoreOf(size_t clause) const;
   [[nodiscard]] bool HasNumberIn(const Condition& condition, Slice& slice) const;
   [[nodiscard]] bool AreClose(const Condition& conjunction, Slice& slice) const;
@@ -46,6 +50,9 @@ class Matcher {
   double mean_words_ = 1;
   std::vector<VectorProbe> probes_;  // by vector clause
   std::vector<Occurrences> occurrences_;
+  std::vector<uint32_t> present_;  // the term clauses in the row that is being tested
+  // These have many operands, which are all term clauses, in ascending order.
+  absl::flat_hash_set<const Condition*> wide_unions_;
   uint64_t tests_ = 0;
   RowId row_ = kNoId;
   Work began_at_ = 0;  // the slice's work before this test

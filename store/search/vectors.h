@@ -3,6 +3,8 @@
 // Vectors as numbers, and their exact distances. All nodes compute the same bits.
 #pragma once
 
+#include <cfloat>
+#include <cmath>
 #include <cstddef>
 #include <optional>
 #include <span>
@@ -27,5 +29,10 @@ using Vector = std::vector<double>;
 // L2 is the square of the Euclidean distance. A zero vector has the cosine distance 1.
 [[nodiscard]] double DistanceOf(Metric metric, std::span<const double> a,
                                 std::span<const double> b);
+// As in Redis, only the distances of FLOAT64 have more digits than a FLOAT32. It keeps the order.
+[[nodiscard]] inline double RoundDistance(Element element, double distance) {
+  const bool rounds = element != Element::kFloat64 && std::abs(distance) <= FLT_MAX;
+  return rounds ? static_cast<float>(distance) : distance;
+}
 
 }  // namespace kvorum::store::search

@@ -75,6 +75,7 @@ class Generator {
   // Dialect 2. A range of vectors has the parameter $q, which is `centre`.
   Filter Query(const Point& centre, int depth) {
     if (depth == 0 || rng_.OneIn(1, 4)) return rng_.OneIn(1, 2) ? OfWords() : OfValues(centre);
+    if (rng_.OneIn(1, 8)) return WideUnion();
     const Filter a = Query(centre, depth - 1);
     if (rng_.OneIn(1, 5)) return {"-" + a.text, std::not_fn(a.holds)};
     const Filter b = Query(centre, depth - 1);
@@ -175,6 +176,19 @@ class Generator {
           return stems ? Stem(one) == Stem(word) : one == word;
         });
     }
+  }
+
+  // Rare tags, so that it does not match everything.
+  Filter WideUnion() {
+    Filter any = OfWords();
+    for (int i = 0; i < 9; ++i) {
+      const std::string tag = "t" + std::to_string(rng_.Below(40));
+      any = {any.text + " | @c:{" + tag + "}", [tag, others = any.holds](const Doc& doc) {
+               return others(doc) || (doc.texts.contains("c") &&
+                                      std::ranges::count(Split(doc.texts.at("c"), ','), tag) > 0);
+             }};
+    }
+    return {"(" + any.text + ")", any.holds};
   }
 
   Filter OfValues(const Point& centre) {
