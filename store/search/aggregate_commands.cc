@@ -63,7 +63,7 @@ struct Page : SlicedRead {
       tuples.Push(cursor->rest.Pop());
     if (cursor->rest.empty()) return;
     Engine& engine = *call.context().search;
-    cursor->memory.Set(cursor->rest.bytes());
+    cursor->memory.Set(cursor->Bytes());
     cursor->expires_at = engine.now() + cursor->most_idle_us;
     constexpr int kUnusedBits = 11;  // some clients hold numbers as doubles
     while (next == 0 || engine.cursors().contains(next))
@@ -86,7 +86,8 @@ std::string UserOf(const Call& call) { return call.user() == nullptr ? "" : call
 
 class AggregateJob final : public Job, private Collector {
  public:
-  std::string Prepare(Argv argv, const std::shared_ptr<const Schema>& schema) override {
+  std::string Prepare(Argv argv, const std::shared_ptr<const Schema>& schema,
+                      Slice& slice) override {
     schema_ = schema;
     Arguments in(argv.subspan(3));
     QueryOptions options;
@@ -100,8 +101,8 @@ class AggregateJob final : public Job, private Collector {
       if (steps.size() > kMaxStages)
         in.Fail("an aggregation has at most " + std::to_string(kMaxStages) + " steps");
     }
-    if (in.ok()) in.Fail(ParseQuery(argv[2], *schema, options, query_));
-    if (in.ok())
+    if (in.ok()) in.Fail(ReserveAndParse(argv, *schema, options, query_, slice));
+    if (in.ok() && slice.error.empty())
       in.Fail(pipeline_.Compile(steps, *schema, query_, options.parameters, adds_scores_));
     as_arrays_ = options.dialect >= 3;
     return in.error();
@@ -183,7 +184,8 @@ class AggregateJob final : public Job, private Collector {
   void LeaveIndex(Slice& slice) {
     if (nearest_) {
       for (const Ranking::Hit* const hit : nearest_->Best(slice)) {
-        if (!slice.HasRoomFor(pipeline_.bytes())) break;
+        if (!slice.HasRoomFor(pipeline_.bytes()) || !slice.AllowsResultsOf(pipeline_.bytes()))
+          break;
         Loader loader(*index_, hit->row, hit->score, nearest_->matcher(), as_arrays_, slice);
         pipeline_.tuples().Push(pipeline_.Load(loader, slice));
       }
@@ -202,6 +204,7 @@ class AggregateJob final : public Job, private Collector {
     if (!slice.error.empty()) return;
     auto cursor = std::make_unique<Cursor>(engine.query_bytes());
     cursor->schema = schema_;
+    cursor->prefixes = schema_->prefixes;
     cursor->user = UserOf(call);
     cursor->columns = pipeline_.columns();
     cursor->rest = std::exchange(pipeline_.tuples(), {});
@@ -239,7 +242,7 @@ std::unique_ptr<Cursor> TakeCursor(Call& call) {
     call.reply.Error("Cursor not found");
     return nullptr;
   }
-  if (!MayUsePrefixes(call, *found->second->schema, /*writes=*/false)) return nullptr;
+  if (!MayUsePrefixes(call, found->second->prefixes, /*writes=*/false)) return nullptr;
   return std::move(engine.cursors().extract(found).mapped());
 }
 

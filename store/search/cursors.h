@@ -22,7 +22,16 @@ namespace kvorum::store::search {
 struct Cursor {
   explicit Cursor(std::shared_ptr<size_t> total_bytes) : memory(std::move(total_bytes)) {}
 
-  std::shared_ptr<const Schema> schema;
+  [[nodiscard]] size_t Bytes() const {
+    size_t bytes = sizeof(Cursor) + rest.bytes();
+    for (const auto* const texts : {&prefixes, &columns}) {
+      for (const std::string& text : *texts) bytes += sizeof(std::string) + text.size();
+    }
+    return bytes;
+  }
+
+  std::weak_ptr<const Schema> schema;
+  std::vector<std::string> prefixes;
   std::string user;  // empty for all users without limits
   std::vector<std::string> columns;
   Tuples rest;

@@ -36,7 +36,19 @@ const Definition* FindToChange(Call& call, std::string_view name, Schema& schema
     return nullptr;
   }
   if (!ParseSchema(*definition->second, schema).empty()) schema = {.prefixes = {""}};
-  return MayUsePrefixes(call, schema, /*writes=*/true) ? definition : nullptr;
+  return MayUsePrefixes(call, schema.prefixes, /*writes=*/true) ? definition : nullptr;
+}
+
+// Every node keeps all definitions parsed, whatever memory it has. So they must fit together.
+bool ReserveForDefinitions(Call& call) {
+  constexpr size_t kEmptyIndexBytes = size_t{16} << 10;
+  size_t weight = 0;
+  for (const std::string_view word : call.argv) weight += WeightOf(word);
+  for (const auto& [name, words] : call.keyspace().indexes().all()) {
+    weight += kEmptyIndexBytes;
+    for (const std::string& word : *words) weight += WeightOf(word);
+  }
+  return call.ReserveScratch(weight);
 }
 
 bool CheckCreate(Argv argv, FeatureLevel /*level*/, resp::Reply& error) {
@@ -51,12 +63,13 @@ void FtCreate(Call& call) {
   Schema schema;
   const Argv words = call.argv.subspan(2);
   if (Refuse(call.reply, ParseSchema(words, schema)) ||
-      !MayUsePrefixes(call, schema, /*writes=*/true))
+      !MayUsePrefixes(call, schema.prefixes, /*writes=*/true))
     return;
   const IndexDefinitions& definitions = call.keyspace().indexes();
   if (definitions.Find(call.Arg(1)) != nullptr) return call.reply.Error("Index already exists");
   if (definitions.all().size() >= kMaxIndexes)
     return call.reply.Error("ERR there are at most " + std::to_string(kMaxIndexes) + " indexes");
+  if (!ReserveForDefinitions(call)) return;
   call.WritableKeyspace().EditIndexes().Put(call.Arg(1), {words.begin(), words.end()});
   call.reply.Ok();
 }
@@ -79,6 +92,7 @@ void FtAlter(Call& call) {
     return;
   if (after.fields.size() != before.fields.size() + alone.fields.size())
     return call.reply.Error("ERR a field must not be named like an option");
+  if (!ReserveForDefinitions(call)) return;
   call.WritableKeyspace().EditIndexes().Put(definition->first, {words.begin(), words.end()});
   call.reply.Ok();
 }

@@ -9,6 +9,8 @@ namespace kvorum::store::search {
 namespace {
 
 constexpr uint64_t kReserveBytes = uint64_t{8} << 20;
+constexpr size_t kLargeDocumentBytes = size_t{64} << 10;
+constexpr uint64_t kNotableShare = 16;
 constexpr Micros kSweepEveryUs = 1'000'000;
 
 uint64_t SaturatedSum(uint64_t a, uint64_t b) { return a + std::min(b, UINT64_MAX - a); }
@@ -31,12 +33,12 @@ double LocalIndex::Progress() const {
 }
 
 // In a node that fills up, writes are refused when the headroom is 0. Those that were admitted
-// before may use a reserve, so that a full node keeps its indexes.
+// before may use a reserve, so that a full node keeps its indexes. A backfill may use a part of it,
+// so that such a node has them again after a restart.
 void Engine::SetHeadroom(uint64_t headroom) {
   headroom_ = headroom;
-  backfill_limit_ = SaturatedSum(bytes_, headroom);
   const uint64_t limit = SaturatedSum(bytes_, std::max(headroom, 3 * kReserveBytes));
-  change_limit_ = headroom >= kReserveBytes ? limit : std::min(change_limit_, limit);
+  limit_ = headroom >= kReserveBytes ? limit : std::min(limit_, limit);
 }
 
 void Engine::TakeNews(Keyspace& keyspace) {
@@ -46,8 +48,11 @@ void Engine::TakeNews(Keyspace& keyspace) {
   Work work = 0;
   for (auto& [name, local] : indexes_) {
     for (const std::string& key : news.keys) {
-      if (local.index != nullptr && local.schema->Covers(key) && !LiesAhead(local, keyspace, key))
-        Update(local, keyspace, key, change_limit_, work);
+      if (local.index == nullptr) {
+        if (local.awaited.key == key) local.awaited = {};
+      } else if (local.schema->Covers(key) && !LiesAhead(local, keyspace, key)) {
+        Update(local, keyspace, key, limit_, work);
+      }
     }
   }
 }
@@ -108,8 +113,15 @@ void Engine::Update(LocalIndex& local, const Keyspace& keyspace, std::string_vie
   bytes_ += local.index->bytes() - before;
   has_work_ |= local.index->has_garbage();
   if (fits) return;
-  // The headroom is half of the free memory.
-  local.needed_headroom = SaturatedSum(most_bytes, SaturatedSum(headroom_, kReserveBytes));
+  // The headroom is half of the free memory. Each failed attempt in a row raises the demand.
+  const uint64_t headroom =
+      std::max(SaturatedSum(headroom_, local.index->bytes() / 2), local.awaited.headroom);
+  const uint64_t data_bytes = keyspace.DataBytes();
+  local.awaited = {std::nullopt, data_bytes - data_bytes / kNotableShare,
+                   SaturatedSum(headroom, headroom / kNotableShare + kReserveBytes)};
+  if (record != nullptr && !record->is_string() &&
+      record->collection()->DataBytes() > kLargeDocumentBytes)
+    local.awaited.key = key;
   Drop(local);
 }
 
@@ -119,9 +131,12 @@ void Engine::StepBackfill(LocalIndex& local, const Keyspace& keyspace, Work& wor
   if (!backfill.keys.empty()) {
     const std::string key = std::move(backfill.keys.back());
     backfill.keys.pop_back();
-    return Update(local, keyspace, key, backfill_limit_, work);
+    return Update(local, keyspace, key, limit_ - kReserveBytes / 2, work);
   }
-  if (database == nullptr || backfill.next.AtEnd()) return local.backfill.reset();
+  if (database == nullptr || backfill.next.AtEnd()) {
+    local.awaited = {};
+    return local.backfill.reset();
+  }
   backfill.total = database->size();
   work += kMissWork;
   database->VisitPage(backfill.next, [&](const Record* record) {
@@ -156,7 +171,7 @@ bool Engine::CatchUp(LocalIndex& local, const Keyspace& keyspace, bool collects,
       return !collects || !local.index->has_garbage();
     }
     if (work >= most_work) break;
-    Update(local, keyspace, std::string(first->key), change_limit_, work);
+    Update(local, keyspace, std::string(first->key), limit_, work);
   }
   return false;
 }
@@ -168,7 +183,9 @@ bool Engine::Tend(Keyspace& keyspace, Micros now, bool may_build) {
     sweep_at_ = now + kSweepEveryUs;
     std::erase_if(cursors_, [now](const auto& cursor) { return cursor.second->expires_at <= now; });
     for (auto& [name, local] : indexes_) {
-      if (local.index == nullptr && !frees() && headroom_ >= local.needed_headroom) Rebuild(local);
+      if (local.index != nullptr || frees()) continue;
+      if (headroom_ >= local.awaited.headroom || keyspace.DataBytes() <= local.awaited.data_bytes)
+        Rebuild(local);
     }
   }
   Work work = 0;

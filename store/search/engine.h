@@ -7,8 +7,9 @@
 // waits for a backlog. A new index is filled by a backfill, in slices. It walks through database 0,
 // and changes ahead of it are ignored.
 //
-// An index that outgrows the node's free memory is dropped, and built again when twice as much is
-// free. Otherwise one command could end all replicas, and again at each start.
+// An index that outgrows the node's free memory is dropped. Otherwise one command could end all
+// replicas, and again at each start. An attempt to build it again takes all free memory, so it
+// waits for a change that may let it succeed.
 #pragma once
 
 #include <cstddef>
@@ -34,12 +35,19 @@ struct LocalIndex {
     size_t total = 0;
   };
 
+  // Any one of these changes is worth another attempt to build a dropped index.
+  struct Awaited {
+    std::optional<std::string> key;  // of the large document that did not fit
+    uint64_t data_bytes = 0;         // at most
+    uint64_t headroom = 0;           // at least
+  };
+
   IndexDefinitions::Words words;
   std::shared_ptr<const Schema> schema;  // null: the definition is invalid
   std::unique_ptr<Index> index;          // null: there is no schema, or no memory
   std::optional<Backfill> backfill;
-  uint64_t serial = 0;           // changes with `index`
-  uint64_t needed_headroom = 0;  // for the next attempt
+  uint64_t serial = 0;  // changes with `index`
+  Awaited awaited;
   uint64_t uses = 0;
 
   [[nodiscard]] bool is_complete() const { return index != nullptr && !backfill; }
@@ -110,9 +118,7 @@ class Engine {
   size_t bytes_ = 0;
   uint64_t serials_ = 0;
   uint64_t headroom_ = UINT64_MAX;
-  // The most `bytes_`: for backfills, and for changes of documents.
-  uint64_t backfill_limit_ = UINT64_MAX;
-  uint64_t change_limit_ = UINT64_MAX;
+  uint64_t limit_ = UINT64_MAX;  // of `bytes_`
   bool has_work_ = false;
   bool is_starting_ = false;
   Micros now_ = 0;

@@ -35,8 +35,8 @@ constexpr Operator kFunctions[] = {{"exists", Op::kExists}, {"upper", Op::kUpper
 class ExpressionParser {
  public:
   ExpressionParser(QueryText& text, Expression::ColumnFinder find,
-                   std::vector<Expression::Step>& steps)
-      : text_(text), find_(find), steps_(steps) {}
+                   std::vector<Expression::Step>& steps, size_t& size)
+      : text_(text), find_(find), steps_(steps), size_(size) {}
 
   // Takes all operators from this precedence on.
   void Parse(int precedence) {
@@ -64,7 +64,7 @@ class ExpressionParser {
     // A long constant counts like several steps.
     size_ += 1 + step.constant.text.size() / kMaxPatternBytes;
     if (size_ > kMaxExpressionSteps)
-      text_.Fail("an expression has at most " + std::to_string(kMaxExpressionSteps) + " parts");
+      text_.Fail("the expressions have at most " + std::to_string(kMaxExpressionSteps) + " parts");
     steps_.push_back(std::move(step));
   }
 
@@ -116,7 +116,7 @@ class ExpressionParser {
   Expression::ColumnFinder find_;
   std::vector<Expression::Step>& steps_;
   size_t depth_ = 0;
-  size_t size_ = 0;
+  size_t& size_;
 };
 
 Value OfBoolean(bool holds) { return Value::Number(holds ? 1 : 0); }
@@ -172,9 +172,9 @@ Value ApplyBinary(Op op, const Value& left, const Value& right, Slice& slice) {
 }  // namespace
 
 std::string Expression::Parse(std::string_view text, const Parameters& parameters,
-                              ColumnFinder find) {
+                              ColumnFinder find, size_t& parts) {
   QueryText in(text, parameters);
-  ExpressionParser(in, find, steps_).Parse(0);
+  ExpressionParser(in, find, steps_, parts).Parse(0);
   if (!Trimmed(in.rest()).empty()) in.FailHere();
   return in.error();
 }

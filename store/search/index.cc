@@ -10,7 +10,7 @@ namespace {
 
 constexpr size_t kPostingBytes = 6;
 constexpr size_t kNumberBytes = sizeof(RowNumber) + 22;
-constexpr size_t kKeptScratchBytes = size_t{256} << 10;
+constexpr size_t kKeptScratchBytes = size_t{16} << 10;
 
 Name NameOfKey(std::string_view key) { return {XXH3_64bits(key.data(), key.size()), key}; }
 

@@ -138,7 +138,7 @@ void AddActivity(const LocalIndex& local, const Cursors& cursors, Entries& info)
   of_cursors.Count("global_total", cursors.size());
   of_cursors.Count("index_capacity", kMaxCursors);
   of_cursors.Count("index_total", std::ranges::count(cursors, local.schema, [](const auto& cursor) {
-                     return cursor.second->schema;
+                     return cursor.second->schema.lock();
                    }));
   of_cursors.End();
 }
@@ -176,7 +176,7 @@ void FtInfo(Call& call) {
   LocalIndex& local = engine.all().find(definition->first)->second;
   if (local.schema == nullptr)
     return call.reply.Error("ERR the definition of this index is invalid");
-  if (!MayUsePrefixes(call, *local.schema, /*writes=*/false)) return;
+  if (!MayUsePrefixes(call, local.schema->prefixes, /*writes=*/false)) return;
   // One slice, so that a small index is complete right after FT.CREATE.
   Work work = 0;
   engine.CatchUp(local, call.keyspace(), /*collects=*/false, work, kSliceWork);
@@ -208,7 +208,8 @@ void FtList(Call& call) {
 
 class TagValuesJob final : public Job {
  public:
-  std::string Prepare(Argv argv, const std::shared_ptr<const Schema>& schema) override {
+  std::string Prepare(Argv argv, const std::shared_ptr<const Schema>& schema,
+                      Slice& /*slice*/) override {
     const std::optional<FieldId> field = schema->Find(argv[2]);
     field_ = field.value_or(0);
     return field && schema->fields[field_].type == FieldType::kTag

@@ -2,6 +2,7 @@
 #include "store/search/pipeline.h"
 
 #include <algorithm>
+#include <map>
 
 namespace kvorum::store::search {
 namespace {
@@ -81,7 +82,7 @@ class Pipeline::Compiler {
   }
 
   size_t AddColumn(std::string_view name) {
-    const auto column = static_cast<size_t>(std::ranges::find(columns_, name) - columns_.begin());
+    const size_t column = by_name_.try_emplace(std::string(name), columns_.size()).first->second;
     if (column == kMaxColumns)
       Fail("there are at most " + std::to_string(kMaxColumns) + " properties");
     if (column == columns_.size()) columns_.emplace_back(name);
@@ -97,8 +98,7 @@ class Pipeline::Compiler {
 
   // Until the first GROUPBY, a property of the schema is loaded when it is named.
   std::optional<size_t> FindColumn(std::string_view name) {
-    const auto found = std::ranges::find(columns_, name);
-    if (found != columns_.end()) return found - columns_.begin();
+    if (const auto found = by_name_.find(name); found != by_name_.end()) return found->second;
     if (is_grouped_) return std::nullopt;
     Property property = FindProperty(name, schema_, query_, error_);
     if (property.kind == Property::Kind::kOther && !pipeline_.loads_all_) return std::nullopt;
@@ -123,8 +123,9 @@ class Pipeline::Compiler {
       case StepKind::kApply:
       case StepKind::kFilter: {
         Expression expression;
-        Fail(expression.Parse(step.text, parameters_,
-                              [this](std::string_view name) { return FindColumn(name); }));
+        Fail(expression.Parse(
+            step.text, parameters_, [this](std::string_view name) { return FindColumn(name); },
+            expression_parts_));
         if (step.kind == StepKind::kFilter) return AddStage(MakeFilter(std::move(expression)));
         return AddStage(MakeApply(std::move(expression), AddColumn(step.name.value_or(step.text))));
       }
@@ -150,7 +151,7 @@ class Pipeline::Compiler {
     while (in.HasMore()) {
       Property property = FindProperty(WithoutAt(in.Next()), schema_, query_, error_);
       if (in.Take("AS")) property.name = in.Next();
-      if (std::ranges::count(columns_, property.name) == 0) AddLoad(std::move(property));
+      if (!by_name_.contains(property.name)) AddLoad(std::move(property));
     }
     Fail(in.error());
   }
@@ -191,6 +192,7 @@ class Pipeline::Compiler {
     AddStage(MakeGroup(std::move(keys), std::move(reducers)));
     is_grouped_ = true;
     columns_.clear();
+    by_name_.clear();
     for (size_t i = 0; i < names.size(); ++i) {
       if (AddColumn(names[i]) != i)
         return Fail("the property " + Quoted(names[i]) + " appears twice");
@@ -199,9 +201,11 @@ class Pipeline::Compiler {
 
   Pipeline& pipeline_;
   std::vector<std::string>& columns_;
+  std::map<std::string, size_t, std::less<>> by_name_;  // the places in `columns_`
   const Schema& schema_;
   const Query& query_;
   const Parameters& parameters_;
+  size_t expression_parts_ = 0;
   bool is_grouped_ = false;
   std::string error_;
 };

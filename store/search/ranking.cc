@@ -97,7 +97,7 @@ std::vector<const Ranking::Hit*> Ranking::Best(Slice& slice) {
     Loader loader(index_, hit->row, hit->score, matcher(), /*as_arrays=*/false, slice);
     sorted_again_.push_back({loader.SortValue(order_->property), hit->key, hit->row, hit->score});
     bytes += BytesOfHit(sorted_again_.back());
-    if (!slice.HasRoomFor(bytes)) return {};
+    if (!slice.HasRoomFor(bytes) || !slice.AllowsResultsOf(bytes)) return {};
   }
   std::ranges::sort(sorted_again_, Before{order_->descends});
   best.resize(std::min(best.size(), wanted_));

@@ -31,9 +31,9 @@ class Run final : public SlicedRead {
     if (next != Needs::kNothing && job_->timeout_ms != 0 &&
         call.display_now() - began_at_ > static_cast<UnixMs>(job_->timeout_ms))
       slice.Fail("ERR the query has exceeded its TIMEOUT");
-    memory_.Set(job_ == nullptr ? 0 : job_->bytes());
-    if (next == Needs::kNothing ? slice.error.empty() : slice.HasRoomFor(job_->bytes()))
-      return next;
+    const size_t bytes = job_ == nullptr ? 0 : job_->request_bytes + job_->bytes();
+    memory_.Set(bytes);
+    if (next == Needs::kNothing ? slice.error.empty() : slice.HasRoomFor(bytes)) return next;
     job_.reset();
     memory_.Set(0);
     call.reply.Truncate(begin);
@@ -71,7 +71,7 @@ class Run final : public SlicedRead {
     LocalIndex& local = call.context().search->all().find(definition->first)->second;
     if (local.schema == nullptr) slice.Fail("ERR the definition of this index is invalid");
     if (call.group().IsSharded()) slice.Fail("ERR a cluster of several shards cannot search");
-    if (!slice.error.empty() || !MayUsePrefixes(call, *local.schema, /*writes=*/false))
+    if (!slice.error.empty() || !MayUsePrefixes(call, local.schema->prefixes, /*writes=*/false))
       return nullptr;
     if (local.index == nullptr) {
       slice.Fail("OOM this node has too little free memory for the index");
@@ -79,7 +79,7 @@ class Run final : public SlicedRead {
       ++local.uses;
       serial_ = local.serial;
       job_ = make();
-      if (const std::string error = job_->Prepare(call.argv, local.schema); !error.empty())
+      if (const std::string error = job_->Prepare(call.argv, local.schema, slice); !error.empty())
         slice.Fail("ERR " + error);
     }
     return slice.error.empty() ? &local : nullptr;
@@ -107,6 +107,27 @@ void RunWithoutPause(Call& call, absl::FunctionRef<std::unique_ptr<Job>()> make)
 
 }  // namespace
 
+std::string Job::ReserveAndParse(Argv argv, const Schema& schema, const QueryOptions& options,
+                                 Query& query, Slice& slice) {
+  constexpr size_t kTermBytes = 400;
+  constexpr size_t kKeyBytes = 64;
+  request_bytes = std::min(WeightOf(argv[2]), kMaxQueryTerms * kTermBytes);
+  for (const std::string_view word : argv.subspan(3)) request_bytes += WeightOf(word);
+  // These are not parsed.
+  for (const auto& [name, value] : options.parameters) request_bytes -= WeightOf(value);
+  for (const std::string_view key : options.keys.value_or(Argv()))
+    request_bytes -= WeightOf(key) - key.size() - kKeyBytes;
+  if (!slice.HasRoomFor(request_bytes)) return "";
+  std::string error = ParseQuery(argv[2], schema, options, query);
+  // Each use of a parameter is a copy.
+  for (const TermClause& clause : query.terms) {
+    for (const TermPattern& pattern : clause.patterns) request_bytes += 2 * pattern.text.size();
+  }
+  for (const VectorClause& clause : query.vectors)
+    request_bytes += clause.vector.size() * (sizeof(double) + sizeof(int16_t));
+  return error;
+}
+
 void RunJob(Call& call, absl::FunctionRef<std::unique_ptr<Job>()> make) {
   if (!call.reply.wanted()) return;
   Engine& engine = *call.context().search;
@@ -122,11 +143,10 @@ bool IsInDatabaseZero(Call& call) {
   return call.database() == 0;
 }
 
-bool MayUsePrefixes(Call& call, const Schema& schema, bool writes) {
+bool MayUsePrefixes(Call& call, const std::vector<std::string>& prefixes, bool writes) {
   const User* const user = call.user();
-  if (user == nullptr || user->AllowsPrefixes(call.row(), call.argv, schema.prefixes, writes))
-    return true;
-  call.NoteDenied({Denial::Reason::kKey, schema.prefixes.front() + "*"}, /*by_script=*/false);
+  if (user == nullptr || user->AllowsPrefixes(call.row(), call.argv, prefixes, writes)) return true;
+  call.NoteDenied({Denial::Reason::kKey, prefixes.front() + "*"}, /*by_script=*/false);
   call.reply.Error(std::string("NOPERM this user may not ") + (writes ? "write" : "read") +
                    " all keys with the prefixes of this index");
   return false;

@@ -25,8 +25,9 @@ namespace kvorum::store::search {
 class Job {
  public:
   virtual ~Job() = default;
-  // Parses the request. Returns the error without a code, or "".
-  virtual std::string Prepare(Argv argv, const std::shared_ptr<const Schema>& schema) = 0;
+  // Parses the request. Returns the error without a code, or "". The slice may fail instead.
+  virtual std::string Prepare(Argv argv, const std::shared_ptr<const Schema>& schema,
+                              Slice& slice) = 0;
   // Whether the next Advance needs an index without garbage.
   [[nodiscard]] virtual bool needs_exact_counts() const = 0;
   // The index is complete and current. True: the job has the present matches.
@@ -37,7 +38,12 @@ class Job {
   [[nodiscard]] virtual bool has_left_index() const { return false; }
   [[nodiscard]] virtual size_t bytes() const = 0;
 
-  size_t timeout_ms = 0;  // 0: none
+  // Parses the request's query, if there is memory for all its parsed arguments. As Prepare.
+  std::string ReserveAndParse(Argv argv, const Schema& schema, const QueryOptions& options,
+                              Query& query, Slice& slice);
+
+  size_t timeout_ms = 0;     // 0: none
+  size_t request_bytes = 0;  // an estimate, which bytes() does not include
 };
 
 // The handler of a command whose first argument names an index.
@@ -45,7 +51,8 @@ void RunJob(Call& call, absl::FunctionRef<std::unique_ptr<Job>()> make);
 
 // Both write the error if they return false.
 [[nodiscard]] bool IsInDatabaseZero(Call& call);
-[[nodiscard]] bool MayUsePrefixes(Call& call, const Schema& schema, bool writes);
+[[nodiscard]] bool MayUsePrefixes(Call& call, const std::vector<std::string>& prefixes,
+                                  bool writes);
 
 // The options that FT.SEARCH and FT.AGGREGATE share. False: the next argument is none of them.
 bool TakeQueryOption(Arguments& in, const Schema& schema, QueryOptions& options, Job& job);

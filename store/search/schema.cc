@@ -161,9 +161,14 @@ bool Schema::Covers(std::string_view key) const {
 
 std::string ParseSchema(Argv words, Schema& schema) {
   size_t bytes = 0;
-  for (const std::string_view word : words) bytes += word.size() + 1;
+  size_t weight = 0;
+  for (const std::string_view word : words) {
+    bytes += word.size() + 1;
+    weight += WeightOf(word);
+  }
   if (bytes > kMaxDefinitionBytes)
     return "a definition has at most " + std::to_string(kMaxDefinitionBytes) + " bytes";
+  if (weight > kMaxDefinitionWeight) return "the definition has too many paths with filters";
   Arguments in(words);
   while (in.HasMore() && !in.Take("SCHEMA")) ParseIndexOption(in, schema);
   if (!in.HasMore()) in.Fail("SCHEMA and at least one field are missing");

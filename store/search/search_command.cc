@@ -13,7 +13,8 @@ namespace {
 
 class SearchJob final : public Job {
  public:
-  std::string Prepare(Argv argv, const std::shared_ptr<const Schema>& schema) override {
+  std::string Prepare(Argv argv, const std::shared_ptr<const Schema>& schema,
+                      Slice& slice) override {
     schema_ = schema;
     Arguments in(argv.subspan(3));
     QueryOptions options;
@@ -22,8 +23,8 @@ class SearchJob final : public Job {
       if (!TakeQueryOption(in, *schema, options, *this)) TakeOption(in, options, named);
     }
     if (offset_ + limit_ > kMaxResults) in.Fail("LIMIT ends beyond " + std::to_string(kMaxResults));
-    if (in.ok()) in.Fail(ParseQuery(argv[2], *schema, options, query_));
-    if (!in.ok()) return in.error();
+    if (in.ok()) in.Fail(ReserveAndParse(argv, *schema, options, query_, slice));
+    if (!in.ok() || !slice.error.empty()) return in.error();
     as_arrays_ = options.dialect >= 3;
     return FindProperties(named);
   }
@@ -54,8 +55,9 @@ class SearchJob final : public Job {
     const auto label = [&reply](std::string_view name) {
       if (IsResp3(reply)) reply.Simple(name);
     };
+    const size_t begin = reply.size();
     for (const Ranking::Hit* const hit : page) {
-      if (!reply.wanted() || !slice.error.empty()) break;
+      if (!reply.wanted() || !slice.AllowsResultsOf(reply.size() - begin)) break;
       NoteMatchIsRead(call, hit->key);
       if (IsResp3(reply)) reply.Map(parts + 1);
       label("id");
@@ -136,6 +138,8 @@ class SearchJob final : public Job {
       Property property = FindProperty(in.Next(), *schema_, query_, error);
       if (in.Take("AS")) property.name = in.Next();
       Return(std::move(property));
+      if (returned_.size() > kMaxColumns)
+        in.Fail("there are at most " + std::to_string(kMaxColumns) + " properties");
     }
     return in.ok() ? error : in.error();
   }

@@ -36,6 +36,14 @@ struct Slice {
     if (unsliced > kMaxUnslicedWork) Fail("ERR the query takes too much work for one document");
     return error.empty();
   }
+  // For loading the results of one moment. As in MGET, a large reply may take long, but a small one
+  // may not.
+  bool AllowsResultsOf(size_t bytes) {
+    constexpr Work kWorkPerByte = 32;
+    if (work > kMaxUnslicedWork + kWorkPerByte * static_cast<Work>(bytes))
+      Fail("ERR loading the results takes too much work: ask for fewer results or properties");
+    return error.empty();
+  }
   bool HasRoomFor(size_t bytes) {
     if (bytes > most_bytes) Fail(kErrQueryMemory);
     return error.empty();

@@ -103,7 +103,11 @@ void VectorCodes::Add(RowId row, std::span<const double> vector) {
   ++size_;
   chunks_.resize(std::max<size_t>(chunks_.size(), (place >> chunk_bits_) + 1));
   Chunk& chunk = chunks_[place >> chunk_bits_];
-  if (chunk.used++ == 0) chunk.bytes.resize(stride_ << chunk_bits_);
+  ++chunk.used;
+  // The first chunk grows with its vectors, because there may be thousands of small fields.
+  const size_t bytes =
+      &chunk == chunks_.data() ? OffsetOf(place) + stride_ : stride_ << chunk_bits_;
+  if (chunk.bytes.size() < bytes) chunk.bytes.resize(bytes);
   char* const at = chunk.bytes.data() + OffsetOf(place);
   const Rounding rounding = WithWidestVectors([&] {
     return RoundVector(vector, INT8_MAX, HUGE_VAL,

@@ -5,6 +5,7 @@
 Usage: search_test.py <kvorum-server> [unittest arguments]"""
 import os
 import shlex
+import socket
 import subprocess
 import sys
 import tempfile
@@ -68,6 +69,25 @@ class Search(unittest.TestCase):
         info = search_info(self.connect(cluster, leader))
         self.assertEqual((info["documents"], info["backfills"]), (DOCUMENTS, 0))
         wait_until(lambda: f"kvorum_search_documents {DOCUMENTS}\n" in cluster.page(leader)[1], "the metric")
+
+    def test_a_long_query_ends_when_its_client_has_closed(self):
+        cluster = self.enterContext(Cluster(SERVER, nodes=1))
+        self.fill(self.connect(cluster), 20_000)
+        short, long = self.connect(cluster), self.connect(cluster)
+        short.send(("FT.SEARCH", "i", "the", "LIMIT", 0, 0))
+        long.send(("FT.SEARCH", "i", "|".join(["(-the)"] * 30_000), "DIALECT", 2))
+        for client in short, long:
+            client.socket.shutdown(socket.SHUT_WR)
+        self.assertEqual(short.read(), [20_000])
+        self.assertIn("its client has closed", str(long.read()))
+
+    def test_definitions_cannot_fill_a_node(self):
+        cluster = self.enterContext(Cluster(SERVER, nodes=1, options=["--maxmemory-hard", "100mb"]))
+        fields = [word for n in range(30) for word in ("$" + ".a" * 1000, "AS", f"f{n}", "TAG")]
+        creations = [("FT.CREATE", f"i{n}", "ON", "JSON", "SCHEMA", *fields) for n in range(20)]
+        replies = self.connect(cluster).pipeline([("MULTI",), *creations, ("EXEC",)])[-1]
+        self.assertEqual(replies[:8], ["OK"] * 8)
+        self.assertEqual({str(reply)[:3] for reply in replies[8:]}, {"OOM"})
 
     def test_a_cursor_is_read_at_any_node(self):
         cluster = self.enterContext(Cluster(SERVER))

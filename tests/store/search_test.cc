@@ -23,6 +23,12 @@ std::string Times(size_t count, std::string_view text) {
   return all;
 }
 
+std::string DistinctWords(int count) {
+  std::string text;
+  for (int i = 0; i < count; ++i) text += "w" + std::to_string(i) + " ";
+  return text;
+}
+
 Vector DrawVector(Rng& rng, size_t dimensions) {
   const double magnitude =
       std::pow(10.0, static_cast<double>(rng.OneIn(1, 2) ? 0 : rng.Between(-200, 30)));
@@ -91,9 +97,15 @@ class Search : public StoreTest {
       Run({"HSET", "d:" + number, "t", "some word" + number, "n", number, "c", "tag"});
     }
   }
+  // For the index. Settle then reports the headroom as a node does.
+  void SetFreeMemory(size_t bytes) { free_ = bytes; }
   void Settle() {
     machine().TellTime(now_ += 2'000'000);
     do {
+      if (free_) {
+        const size_t left = *free_ - std::min(*free_, machine().search().bytes());
+        machine().SetLocalLimits({.headroom = left / 2});
+      }
       machine().Housekeep(1000);
     } while (machine().HousekeepAt());
   }
@@ -115,6 +127,7 @@ class Search : public StoreTest {
   Summary summary() { return SummaryOf(machine().search()); }
 
   Micros now_ = 0;
+  std::optional<size_t> free_;
 };
 
 TEST_F(Search, AnIndexCountsAsMemoryButNotAsDataAndShrinksAtOnce) {
@@ -139,7 +152,8 @@ TEST_F(Search, AnIndexCountsAsMemoryButNotAsDataAndShrinksAtOnce) {
 
 TEST_F(Search, ANodeWithoutMemoryDropsTheIndexAndBuildsItLater) {
   Fill(0, 2000);
-  machine().SetLocalLimits({.headroom = 100'000});
+  Run({"HSET", "d:huge", "t", DistinctWords(300'000)});
+  SetFreeMemory(100'000);
   Settle();
   EXPECT_EQ(summary().without_memory, 1U);
   EXPECT_EQ(summary().bytes, 0U);
@@ -150,11 +164,11 @@ TEST_F(Search, ANodeWithoutMemoryDropsTheIndexAndBuildsItLater) {
   Fill(2000, 2001);
   Settle();
   EXPECT_EQ(summary().without_memory, 1U);
-  machine().SetLocalLimits({.headroom = 50'000'000});
+  SetFreeMemory(200'000'000);
   Settle();
   EXPECT_FALSE(
       NeedsLeader(machine().search(), machine().indexes(), *StoreIndex().FindFor(query), query));
-  EXPECT_EQ(Count("*"), 2001);
+  EXPECT_EQ(Count("*"), 2002);
 }
 
 TEST_F(Search, AFullNodeKeepsItsIndexUnlessOneDocumentIsHuge) {
@@ -162,10 +176,46 @@ TEST_F(Search, AFullNodeKeepsItsIndexUnlessOneDocumentIsHuge) {
   machine().SetLocalLimits({.headroom = 0});
   Fill(0, 1000);
   EXPECT_EQ(Count("some"), 1000);
-  std::string text;
-  for (int i = 0; i < 300'000; ++i) text += "w" + std::to_string(i) + " ";
-  EXPECT_EQ(Run({"HSET", "d:huge", "t", text}), "(integer) 1");
+  EXPECT_EQ(Run({"HSET", "d:huge", "t", DistinctWords(300'000)}), "(integer) 1");
   EXPECT_EQ(summary().without_memory, 1U);
+}
+
+TEST_F(Search, ADroppedIndexReturnsWithoutTheDocumentThatDidNotFit) {
+  Run({"SET", "other", Times(50'000'000, "x")});
+  Fill(0, 100);
+  SetFreeMemory(0);
+  Settle();
+  Run({"HSET", "d:huge", "t", DistinctWords(300'000)});
+  const uint64_t serial = machine().search().all().at("i").serial;
+  for (int i = 0; i < 3; ++i) {
+    Fill(100 + i, 101 + i);
+    Settle();
+  }
+  EXPECT_EQ(machine().search().all().at("i").serial, serial) << "an attempt was futile";
+  EXPECT_EQ(summary().without_memory, 1U);
+  Line("DEL d:huge");
+  Settle();
+  EXPECT_EQ(Count("some"), 103);
+}
+
+TEST_F(Search, AFullNodeHasItsIndexAfterARestartOrAfterDeletions) {
+  constexpr int kFitting = 60'000;
+  Fill(0, kFitting);
+  Settle();
+  const size_t free = summary().bytes;
+  machine().search().RebuildAll();
+  SetFreeMemory(free);
+  Settle();
+  EXPECT_EQ(Count("some"), kFitting);
+  for (int i = kFitting; summary().without_memory == 0; i += 100) {
+    Fill(i, i + 100);
+    Settle();
+  }
+  Settle();
+  EXPECT_EQ(summary().without_memory, 1U);
+  for (int i = 0; i < kFitting; ++i) Run({"DEL", "d:" + std::to_string(i)});
+  Settle();
+  EXPECT_EQ(summary().documents, machine().KeyCount(0));
 }
 
 TEST_F(Search, ANodeThatCatchesUpBuildsOnlyAfterwards) {
@@ -202,6 +252,50 @@ TEST_F(Search, RequestsBeyondALimitGetAnError) {
                       Ask({"FT.AGGREGATE", "i", "*", "FILTER", Times(100'000, "!")}));
   EXPECT_PRED_FORMAT2(IsSubstring, "at most 4096 parts",
                       Ask({"FT.AGGREGATE", "i", "*", "FILTER", Times(5000, "1+") + "1"}));
+  const std::string half = Times(1500, "1+") + "1";
+  EXPECT_PRED_FORMAT2(IsSubstring, "at most 4096 parts",
+                      Ask({"FT.AGGREGATE", "i", "*", "FILTER", half, "FILTER", half}));
+}
+
+TEST_F(Search, LoadingResultsThatAddNothingToTheReplyIsBounded) {
+  Line("FT.CREATE j ON JSON SCHEMA $.v AS v VECTOR FLAT 6 TYPE INT8 DIM 1 DISTANCE_METRIC L2");
+  const std::string document = R"({"v":[1],"a":[)" + Times(1000, R"({"x":1},)") + "1]}";
+  for (int i = 0; i < 200; ++i) Run({"JSON.SET", std::to_string(i), "$", document});
+  Settle();
+  const auto ask = [this](Words request, int paths) {
+    request.push_back(std::to_string(paths));
+    for (int i = 0; i < paths; ++i) request.push_back("$..q" + std::to_string(i));
+    return Ask(request);
+  };
+  const Words search{"FT.SEARCH", "j", "*", "LIMIT", "0", "200", "RETURN"};
+  const Words nearest{
+      "FT.AGGREGATE", "j", "*=>[KNN 200 @v $p]", "DIALECT", "2", "PARAMS", "2", "p", "x", "LOAD"};
+  for (const Words& request : {search, nearest}) {
+    EXPECT_TRUE(ask(request, 1).starts_with('*'));
+    EXPECT_PRED_FORMAT2(IsSubstring, "loading the results takes too much work", ask(request, 100));
+    EXPECT_PRED_FORMAT2(IsSubstring, "at most 1024 properties", ask(request, 1025));
+  }
+}
+
+TEST_F(Search, AWideUnionCostsNoMoreForADocumentThanItsWords) {
+  Fill(0, 10'000);
+  Settle();
+  std::string query = "word0";
+  for (int i = 1; i < 10'000; ++i) query += "|word" + std::to_string(i);
+  // Without slices, a query fails after about 100 ms of work.
+  EXPECT_EQ(Count(query), 10'000);
+}
+
+TEST_F(Search, ADistanceIsAFloatAndARadiusOfThatSizeIncludesIt) {
+  Line("FT.CREATE v SCHEMA v VECTOR FLAT 6 TYPE INT8 DIM 2 DISTANCE_METRIC COSINE");
+  Run({"HSET", "a", "v", "\1\1"});
+  const auto within = [this](const std::string& radius) {
+    return resp::ValuesIn(
+        Ask({"FT.SEARCH", "v", "@v:[VECTOR_RANGE " + radius + " $p]=>{$YIELD_DISTANCE_AS: d}",
+             "PARAMS", "2", "p", std::string("\1\0", 2), "RETURN", "1", "d", "DIALECT", "2"}));
+  };
+  EXPECT_EQ(within("0.292893230915"), (Words{"1", "a", "d", "0.292893230915"}));
+  EXPECT_EQ(within("0.2928932"), Words{"0"});
 }
 
 TEST(SearchMemory, AQueryThatNeedsTooMuchFailsAndLeavesNothing) {
@@ -215,6 +309,27 @@ TEST(SearchMemory, AQueryThatNeedsTooMuchFailsAndLeavesNothing) {
                       store.RunLine("FT.AGGREGATE i * LOAD * LIMIT 0 1"));
   EXPECT_EQ(SummaryOf(store.machine().search()).query_bytes, 0U);
   EXPECT_EQ(SummaryOf(store.machine().search()).queries, 0U);
+}
+
+TEST(SearchMemory, ParsedRequestsAndCursorsCount) {
+  Store store({.least_allowance = 1000});
+  store.RunLine("FT.CREATE i ON JSON SCHEMA $.n AS n NUMERIC");
+  for (const char* const key : {"a", "b"}) store.Run({"JSON.SET", key, "$", R"({"n":1})"});
+  store.machine().SetLocalLimits({.headroom = 20'000'000});
+  const std::string path = "$" + Times(10'000, ".a");
+  for (Words request : {Words{"FT.SEARCH", "i", "*", "RETURN", "20"},
+                        Words{"FT.AGGREGATE", "i", "*", "LOAD", "20"}}) {
+    request.insert(request.end(), 20, path);
+    EXPECT_PRED_FORMAT2(IsSubstring, "OOM the query", store.Run(request));
+  }
+  EXPECT_PRED_FORMAT2(IsSubstring, "OOM the query",
+                      store.Run({"FT.SEARCH", "i", Times(60'000, "@n:[1 1] ")}));
+  const Words cursor{"FT.AGGREGATE",     "i",          "*",     "APPLY", "1", "AS",
+                     Times(50'000, "x"), "WITHCURSOR", "COUNT", "1"};
+  int cursors = 0;
+  while (store.Run(cursor).find("OOM") == std::string::npos && cursors < 1000) ++cursors;
+  EXPECT_GT(cursors, 100);
+  EXPECT_LT(cursors, 400);
 }
 
 TEST_F(Search, ATimeoutIsAnErrorAndNeverAPartialResult) {
