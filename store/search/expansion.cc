@@ -2,6 +2,7 @@
 #include "store/search/expansion.h"
 
 #include <algorithm>
+#include <cmath>
 
 #include "store/search/patterns.h"
 
@@ -95,6 +96,8 @@ bool Expansion::Use(TermId id, size_t clause) {
   uses.clauses.push_back(static_cast<uint32_t>(clause));
   if (query_.terms[clause].is_word)
     uses.weight = index_.schema().fields[index_.dictionary().At(id)->field].weight;
+  constexpr double kLargestWeight = 1e6;
+  has_whole_weights_ &= uses.weight == std::floor(std::min(uses.weight, kLargestWeight));
   may_be_used_.set(id % may_be_used_.size());
   return true;
 }

@@ -47,6 +47,9 @@ class Expansion {
     const auto uses = uses_.find(id);
     return uses == uses_.end() ? nullptr : &uses->second;
   }
+  [[nodiscard]] const absl::flat_hash_map<TermId, Uses>& uses() const { return uses_; }
+  // Their sums are then exact, and so do not depend on the order of uses().
+  [[nodiscard]] bool has_whole_weights() const { return has_whole_weights_; }
   [[nodiscard]] const Found& found(size_t clause) const { return found_[clause]; }
   [[nodiscard]] size_t bytes() const { return bytes_; }
 
@@ -62,6 +65,7 @@ class Expansion {
   std::vector<Found> found_;
   absl::flat_hash_map<TermId, Uses> uses_;
   std::bitset<4096> may_be_used_;
+  bool has_whole_weights_ = true;
   // Where the expansion continues.
   size_t clause_ = 0;
   size_t pair_ = 0;  // of a field and a pattern

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/search/matcher.h"
+#include "base/widest_vectors.h"
 
 #include <algorithm>
 #include <utility>
@@ -13,6 +14,14 @@ namespace {
 constexpr double kSaturation = 1.2;
 constexpr double kLengthShare = 0.75;
 constexpr size_t kWideUnion = 8;  // operands
+
+uint32_t CountOf(TermId wanted, std::span<const TermId> terms) {
+  return WithWidestVectors([wanted, terms] {
+    uint32_t count = 0;
+    for (const TermId term : terms) count += term == wanted ? 1 : 0;
+    return count;
+  });
+}
 
 // A word clause, and the number of the operand that contains it.
 using WordPlaces = std::vector<std::pair<uint32_t, size_t>>;
@@ -104,15 +113,28 @@ void Matcher::CountTerms(Slice& slice) {
   present_.clear();
   const std::vector<TermId>& terms = index_.row(row_).terms;
   slice.work += std::ssize(terms);
-  for (const TermId term : terms) {
-    const Expansion::Uses* const uses = expansion_.UsesOf(term);
-    if (uses == nullptr) continue;
-    slice.work += 10 + 2 * std::ssize(uses->clauses);
-    if (!slice.Allows(slice.work - began_at_)) return;
-    for (const uint32_t clause : uses->clauses) {
+  const auto add = [&](const Expansion::Uses& uses, uint32_t times) {
+    slice.work += 10 + 2 * std::ssize(uses.clauses);
+    for (const uint32_t clause : uses.clauses) {
       Occurrences& seen = occurrences_[clause];
       if (seen.test != tests_) present_.push_back(clause);
-      seen = {tests_, (seen.test == tests_ ? seen.weight : 0) + uses->weight};
+      seen = {tests_, (seen.test == tests_ ? seen.weight : 0) + times * uses.weight};
+    }
+  };
+  // One pass with vector instructions costs as much as looking up a few terms.
+  constexpr size_t kTermsPerPass = 8;
+  const size_t passes = expansion_.uses().size();
+  if (passes <= std::min(kTermsPerPass, terms.size() / kTermsPerPass) &&
+      expansion_.has_whole_weights()) {
+    for (const auto& [term, uses] : expansion_.uses()) {
+      if (const uint32_t times = CountOf(term, terms); times > 0) add(uses, times);
+    }
+  } else {
+    for (const TermId term : terms) {
+      const Expansion::Uses* const uses = expansion_.UsesOf(term);
+      if (uses == nullptr) continue;
+      add(*uses, 1);
+      if (!slice.Allows(slice.work - began_at_)) return;
     }
   }
   // Scores must not depend on the order of the words, which would change their last digits.
@@ -230,6 +252,19 @@ bool Matcher::AreClose(const Condition& conjunction, Slice& slice) const {
     if (others && *others <= conjunction.proximity.slop.value_or(SIZE_MAX)) return true;
   }
   return false;
+}
+
+uint32_t Matcher::AreBeyond(double most, std::span<const RowId> rows, Slice& slice) const {
+  const size_t clause = query_.nearest->clause;
+  const VectorClause& wanted = query_.vectors[clause];
+  std::array<double, kRowsInGroup> least{};
+  index_.vectors(wanted.field).LeastDistances(probes_[clause], rows, least);
+  slice.work += std::ssize(rows) * (10 + std::ssize(wanted.vector) / 16);
+  const Element element = index_.schema().fields[wanted.field].vector.element;
+  uint32_t bits = 0;
+  for (size_t i = 0; i < rows.size(); ++i)
+    bits |= (RoundDistance(element, least[i]) > most ? 1U : 0U) << i;
+  return bits;
 }
 
 std::optional<double> Matcher::DistanceOf(RowId id, size_t clause, Slice& slice, double most) {

@@ -14,6 +14,8 @@
 
 namespace kvorum::store::search {
 
+inline constexpr size_t kRowsInGroup = 16;
+
 class Matcher {
  public:
   // The expansion must be complete whenever a row is tested. Scores use the index's statistics as
@@ -25,6 +27,8 @@ class Matcher {
   // Of the row's vector to that of a clause. Nothing: it has none, or the distance is beyond the
   // clause's radius or `most`.
   std::optional<double> DistanceOf(RowId id, size_t clause, Slice& slice, double most = HUGE_VAL);
+  // Has a bit for each row of a group whose vector is certainly beyond this distance of KNN.
+  uint32_t AreBeyond(double most, std::span<const RowId> rows, Slice& slice) const;
 
  private:
   // How often a clause occurs in the row that is being tested.

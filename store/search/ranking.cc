@@ -48,8 +48,8 @@ void Ranking::Add(RowId id, double score, Matcher& matcher, Slice& slice) {
   if (needed_ == 0) return;
   Value value;
   if (query_.nearest) {
-    const std::optional<double> distance = matcher.DistanceOf(
-        id, query_.nearest->clause, slice, bound_ ? bound_->value.number : HUGE_VAL);
+    const std::optional<double> distance =
+        matcher.DistanceOf(id, query_.nearest->clause, slice, most_distance());
     if (!distance) return;
     value = Value::Number(*distance);
   } else if (order_ != nullptr) {

@@ -61,6 +61,9 @@ class Ranking final : private Collector {
 
   void Add(RowId id, double score, Matcher& matcher, Slice& slice) override;
   void Remove(RowId id) override;
+  [[nodiscard]] double most_distance() const override {
+    return bound_ ? bound_->value.number : HUGE_VAL;
+  }
   [[nodiscard]] bool SortsNearestAgain() const;
 
   Index& index_;

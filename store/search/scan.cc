@@ -60,29 +60,42 @@ bool Scan::TestAdded(Slice& slice) {
 // Rows are fetched in groups, so that the thread waits for memory once for each group.
 bool Scan::TestCandidates(Slice& slice) {
   const Bits& rows = candidates_->rows();
-  const bool reads_rows = query_.root.op != Condition::Op::kAll || !query_.nearest;
-  std::array<RowId, 16> group{};
+  // Each vector then matches, and most only need to be counted.
+  const bool only_ranks = query_.nearest && query_.root.op == Condition::Op::kAll && !query_.keys;
+  std::array<RowId, kRowsInGroup> ids{};
   while (next_ != kNoId && !slice.IsOver()) {
     size_t size = 0;
-    for (RowId id = rows.Next(next_); id != kNoId && size < group.size(); id = rows.Next(id + 1)) {
-      group[size++] = id;
-      if (reads_rows && index_.live().Has(id)) PrefetchLine(&index_.row(id).terms);
-    }
-    for (size_t i = 0; i < size && reads_rows; ++i) {
-      if (!index_.live().Has(group[i])) continue;
-      const Row& row = index_.row(group[i]);
-      PrefetchLine(row.terms.data());
-      PrefetchLine(row.numbers.data());
-    }
+    for (RowId id = rows.Next(next_); id != kNoId && size < ids.size(); id = rows.Next(id + 1))
+      ids[size++] = id;
+    const std::span group = std::span(ids).first(size);
+    const uint32_t beyond =
+        only_ranks ? matcher_->AreBeyond(collector_.most_distance(), group, slice) : 0;
+    if (!only_ranks) Prefetch(group);
     size_t done = 0;
-    for (; done < size && !slice.IsOver(); ++done) {
-      if (!query_.vectors.empty() && done + 2 < size)
+    // It tests at least one row, so that the query advances.
+    for (; done < size && (done == 0 || !slice.IsOver()); ++done) {
+      if (!only_ranks && !query_.vectors.empty() && done + 2 < size)
         index_.vectors(query_.vectors.back().field).Prefetch(group[done + 2]);
-      Test(group[done], slice);
+      if ((beyond >> done & 1) != 0) {
+        AddMatch(group[done]);
+      } else {
+        Test(group[done], slice);
+      }
     }
-    next_ = done < size ? group[done] : size < group.size() ? kNoId : group.back() + 1;
+    next_ = done < size ? group[done] : size < ids.size() ? kNoId : ids.back() + 1;
   }
   return next_ == kNoId;
+}
+
+void Scan::Prefetch(std::span<const RowId> group) const {
+  for (const RowId id : group) {
+    if (index_.live().Has(id)) PrefetchLine(&index_.row(id).terms);
+  }
+  for (const RowId id : group) {
+    if (!index_.live().Has(id)) continue;
+    PrefetchLine(index_.row(id).terms.data());
+    PrefetchLine(index_.row(id).numbers.data());
+  }
 }
 
 void Scan::Test(RowId id, Slice& slice) {
@@ -90,8 +103,7 @@ void Scan::Test(RowId id, Slice& slice) {
   if (!index_.live().Has(id) || matched_.Has(id)) return;
   const std::optional<double> score = matcher_->Test(id, slice);
   if (!score) return;
-  matched_.Add(id);
-  ++matches_;
+  AddMatch(id);
   collector_.Add(id, *score, *matcher_, slice);
 }
 

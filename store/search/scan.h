@@ -21,8 +21,10 @@ class Collector {
  public:
   virtual ~Collector() = default;
   virtual void Add(RowId id, double score, Matcher& matcher, Slice& slice) = 0;
-  // For a row that was added. A write waits for this call.
+  // For a match. A write waits for this call.
   virtual void Remove(RowId id) = 0;
+  // For KNN: Add would ignore a match beyond this distance.
+  [[nodiscard]] virtual double most_distance() const { return HUGE_VAL; }
 };
 
 class Scan final : private Index::Watcher {
@@ -49,7 +51,9 @@ class Scan final : private Index::Watcher {
 
   bool TestAdded(Slice& slice);
   bool TestCandidates(Slice& slice);
+  void Prefetch(std::span<const RowId> group) const;
   void Test(RowId id, Slice& slice);
+  void AddMatch(RowId id) { matches_ += matched_.Add(id) ? 1 : 0; }
 
   Index& index_;
   const Query& query_;

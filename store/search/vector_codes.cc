@@ -74,12 +74,10 @@ Rounding RoundVector(std::span<const double> exact, double most_code, double mos
 }
 
 int32_t DotOfCodes(const int8_t* vector, std::span<const int16_t> query) {
-  return WithWidestVectors([vector, query] {
-    int32_t sum = 0;
-    // The mask tells the compiler that there is no remainder.
-    for (size_t i = 0; i < (query.size() & ~(kBlock - 1)); ++i) sum += vector[i] * query[i];
-    return sum;
-  });
+  int32_t sum = 0;
+  // The mask tells the compiler that there is no remainder.
+  for (size_t i = 0; i < (query.size() & ~(kBlock - 1)); ++i) sum += vector[i] * query[i];
+  return sum;
 }
 
 }  // namespace
@@ -126,8 +124,23 @@ bool VectorCodes::Remove(RowId row) {
 }
 
 double VectorCodes::LeastDistance(const VectorProbe& probe, RowId row) const {
+  return WithWidestVectors([&] { return LeastDistanceAt(probe, At(row)); });
+}
+
+void VectorCodes::LeastDistances(const VectorProbe& probe, std::span<const RowId> rows,
+                                 std::span<double> least) const {
+  WithWidestVectors([&] {
+    for (size_t i = 0; i < rows.size(); ++i) {
+      // The processor does not fetch ahead across pages.
+      constexpr RowId kAhead = 6;
+      Prefetch(rows[i] + kAhead);
+      least[i] = Has(rows[i]) ? LeastDistanceAt(probe, At(rows[i])) : -HUGE_VAL;
+    }
+  });
+}
+
+double VectorCodes::LeastDistanceAt(const VectorProbe& probe, const char* at) const {
   constexpr double kMargin = 1e-9;  // far above the rounding errors of doubles
-  const char* const at = At(row);
   Rounding x;
   std::memcpy(&x, at, sizeof(x));
   const Rounding& q = probe.rounding_;

@@ -53,6 +53,9 @@ class VectorCodes {
 
   // The row must have a vector. The result is never above DistanceOf.
   [[nodiscard]] double LeastDistance(const VectorProbe& probe, RowId row) const;
+  // The same for several rows. It is -inf for a row without a vector.
+  void LeastDistances(const VectorProbe& probe, std::span<const RowId> rows,
+                      std::span<double> least) const;
   void Prefetch(RowId row) const;
 
   // For the end of its life. False: nothing was left.
@@ -73,6 +76,8 @@ class VectorCodes {
     const uint32_t place = place_of_[row];
     return chunks_[place >> chunk_bits_].bytes.data() + OffsetOf(place);
   }
+
+  [[nodiscard]] double LeastDistanceAt(const VectorProbe& probe, const char* at) const;
 
   Metric metric_;
   size_t stride_;  // a Rounding and the codes

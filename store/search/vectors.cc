@@ -7,7 +7,9 @@
 #include <cfloat>
 #include <cmath>
 #include <cstring>
+#include <functional>
 
+#include "base/widest_vectors.h"
 #include "store/json/narrow_float.h"
 
 namespace kvorum::store::search {
@@ -17,14 +19,17 @@ constexpr size_t kElementBytes[] = {2, 2, 4, 8, 1, 1};
 
 template <class Stored, class Convert>
 bool DecodeAs(std::string_view bytes, Vector& vector, const Convert& convert) {
-  unsigned are_all_valid = 1;
-  for (size_t i = 0; i < vector.size(); ++i) {
-    Stored stored;
-    std::memcpy(&stored, bytes.data() + i * sizeof(stored), sizeof(stored));
-    vector[i] = convert(stored);
-    are_all_valid &= std::abs(vector[i]) <= FLT_MAX ? 1U : 0U;
-  }
-  return are_all_valid != 0;
+  return WithWidestVectors([&, from = bytes.data(), to = std::span(vector)] {
+    uint64_t are_all_valid = 1;
+    for (size_t i = 0; i < to.size(); ++i) {
+      Stored stored;
+      std::memcpy(&stored, from + i * sizeof(stored), sizeof(stored));
+      const double element = convert(stored);
+      to[i] = element;
+      are_all_valid &= std::abs(element) <= FLT_MAX ? 1U : 0U;
+    }
+    return are_all_valid != 0;
+  });
 }
 
 double OfFloat16(uint16_t bits) {
@@ -44,18 +49,23 @@ std::optional<double> RoundToFloat(json::FloatType type, double number) {
   return std::abs(rounded) < std::ldexp(1.0, bias + 1) ? std::optional(rounded) : std::nullopt;
 }
 
-// Eight sums side by side, so that the compiler can use vectors without changing the order.
+// Several sums side by side, so that the compiler can use vectors without changing the order.
 template <class Term>
-double SumOf(size_t count, const Term& term) {
-  std::array<double, 8> sums{};
-  size_t i = 0;
-  for (; i + sums.size() <= count; i += sums.size()) {
-    for (size_t lane = 0; lane < sums.size(); ++lane) sums[lane] += term(i + lane);
-  }
-  double sum = 0;
-  for (; i < count; ++i) sum += term(i);
-  for (const double part : sums) sum += part;
-  return sum;
+double SumOf(std::span<const double> a, std::span<const double> b, const Term& term) {
+  return WithWidestVectors([a, b, term] {
+    constexpr size_t kLanes = 16;
+    std::array<double, kLanes> sums{};
+    size_t i = 0;
+    for (; i + kLanes <= a.size(); i += kLanes) {
+      // Unrolled, g++ would vectorize the outer loop instead, with shuffles.
+#pragma GCC unroll 1
+      for (size_t lane = 0; lane < kLanes; ++lane) sums[lane] += term(a[i + lane], b[i + lane]);
+    }
+    double sum = 0;
+    for (; i < a.size(); ++i) sum += term(a[i], b[i]);
+    for (const double part : sums) sum += part;
+    return sum;
+  });
 }
 
 }  // namespace
@@ -111,12 +121,12 @@ std::optional<double> RoundTo(Element element, double number) {
 }
 
 double DotProduct(std::span<const double> a, std::span<const double> b) {
-  return SumOf(a.size(), [&](size_t i) { return a[i] * b[i]; });
+  return SumOf(a, b, std::multiplies<>());
 }
 
 double DistanceOf(Metric metric, std::span<const double> a, std::span<const double> b) {
   if (metric == Metric::kL2)
-    return SumOf(a.size(), [&](size_t i) { return (a[i] - b[i]) * (a[i] - b[i]); });
+    return SumOf(a, b, [](double x, double y) { return (x - y) * (x - y); });
   const double product = DotProduct(a, b);
   if (metric == Metric::kInnerProduct) return 1 - product;
   const double norms = std::sqrt(DotProduct(a, a) * DotProduct(b, b));
