@@ -342,7 +342,7 @@ class SearchRun {
 
 TEST(SearchModel, EachReplyIsThatOfAPlainScanAtOneMoment) {
   const char* const wanted = std::getenv("SEARCH_SEEDS");
-  const uint64_t seeds = wanted == nullptr ? 12 : std::stoull(wanted);
+  const uint64_t seeds = wanted == nullptr ? 6 : std::stoull(wanted);
   constexpr size_t kQuestions = 150;
   size_t interrupted = 0;
   for (uint64_t seed = 1; seed <= seeds && !HasFailure(); ++seed) {

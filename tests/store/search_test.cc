@@ -246,7 +246,7 @@ TEST_F(Search, RequestsBeyondALimitGetAnError) {
            {"@c:{" + Times(kMaxQueryTerms, "y|") + "y}", "at most 65536 terms"},
            {Times(kMaxQueryBytes + 1, "x"), "at most 4194304 bytes"},
            {"%" + Times(kMaxPatternBytes + 1, "x") + "%", "at most 256 bytes"},
-           {Times(5000, "x "), "too much work for one document"}})
+           {"\"" + Times(5000, "x ") + "\"", "too much work for one document"}})
     EXPECT_PRED_FORMAT2(IsSubstring, error, Ask({"FT.SEARCH", "i", query, "DIALECT", "2"}));
   EXPECT_PRED_FORMAT2(IsSubstring, "nested at most",
                       Ask({"FT.AGGREGATE", "i", "*", "FILTER", Times(100'000, "!")}));
