@@ -149,7 +149,8 @@ class Samples(unittest.TestCase):
                 with self.subTest(command=case["command"], protocol=protocol):
                     # One recording has caught RediSearch in its backfill.
                     if case["command"][0] == "FT.INFO" and reply[0] != "-":
-                        self.assertEqual([pairs(reply)[name][1] for name in ("indexing", "percent_indexed")], ["0", "1"])
+                        progress = [pairs(reply)[name][1] for name in ("indexing", "percent_indexed")]
+                        self.assertEqual(progress, ["0", "1"])
                     if "kvorum" not in case and tuple(case["command"]) not in CORRECTIONS:
                         self.assertEqual(comparable(reply, case["command"]), comparable(recorded, case["command"]))
                     elif protocol == 2:

@@ -109,8 +109,8 @@ class Search(unittest.TestCase):
         admin("ACL", "SETUSER", "app", "on", "nopass", "+@all", "~own:*", "%R~d*")
         user("AUTH", "app", "x")
         self.assertEqual(count(user), 1000)
-        for command in (("FT.DROPINDEX", "i", "DD"), ("FT.ALIASADD", "a", "i"), ("FT.CREATE", "j", "SCHEMA", "n", "TAG"),
-                        ("FT.ALTER", "i", "SCHEMA", "ADD", "m", "TAG")):
+        for command in (("FT.DROPINDEX", "i", "DD"), ("FT.ALIASADD", "a", "i"),
+                        ("FT.CREATE", "j", "SCHEMA", "n", "TAG"), ("FT.ALTER", "i", "SCHEMA", "ADD", "m", "TAG")):
             self.refused("^NOPERM", user, *command)
             self.assertRegex(str(user.pipeline([("MULTI",), command, ("EXEC",)])[-1][0]), "^NOPERM")
         user("FT.CREATE", "own", "PREFIX", 1, "own:", "SCHEMA", "n", "TAG")
