@@ -129,10 +129,10 @@ def send(system: System, commands: Iterable[Command]) -> tuple[float, list[Any]]
     return seconds, replies
 
 
-def write_indexed(system: System, index: str, writes: Iterable[Command]) -> float:
-    """Returns the CPU seconds for a document. Kvorum indexes after its reply, and the query waits for that."""
-    seconds, replies = send(system, itertools.chain(writes, [search(index, "absent")]))
-    return seconds / (len(replies) - 1)
+def write_indexed(system: System, writes: Iterable[Command]) -> float:
+    """Returns the CPU seconds for a document. Both servers index it before they reply."""
+    seconds, replies = send(system, writes)
+    return seconds / len(replies)
 
 
 def is_built(client: Client, index: str) -> bool:
@@ -263,7 +263,7 @@ class Bench:
         for system in systems:
             backfill(system, "texts", *TEXT)
         print(row(f"writing and indexing a text of {WORDS_IN_DOCUMENT} words",
-                  [1e6 * write_indexed(system, "texts", writes) for system in systems], "µs"))
+                  [1e6 * write_indexed(system, writes) for system in systems], "µs"))
         self.build("texts", systems, size, "second", *TEXT)
         # The systems score differently, so only their counts are compared.
         self.compare("two words of ranks 11 to 1,000", systems, word_queries(20 * count, range(10, 1000)),
@@ -288,7 +288,7 @@ class Bench:
         inserts = []
         for system in systems:
             backfill(system, "vectors", *vector_field("HNSW"), *TEXT)
-            inserts.append(write_indexed(system, "vectors", self.vectors.writes(0, size)))
+            inserts.append(write_indexed(system, self.vectors.writes(0, size)))
         print(f"\n| the 10 nearest of only {size:,} vectors | write and index | query | recall |\n|---|---|---|---|")
         exact: list[Any] = []
         for title, index, tuning in (("Kvorum", -1, ""), ("the reference's HNSW", 0, ""),
@@ -303,7 +303,7 @@ class Bench:
         backfill(system, "vectors", *vector_field("FLAT"), *ATTRIBUTES, *TEXT)
         print("\n| vectors on Kvorum | the 10 nearest | if 1% pass a tag filter |\n|---|---|---|")
         for first, end in itertools.pairwise([0, *sorted(set(self.options.sizes))]):
-            write_indexed(system, "vectors", self.vectors.writes(first, end))
+            send(system, self.vectors.writes(first, end))
             loads = [self.vectors.queries("vectors", self.options.queries, filtered) for filtered in (False, True)]
             cells = [cell(1000 * self.times([system], queries)[0][0], "ms") for queries in loads]
             print(f"| {end:,} | {' | '.join(cells)} |", flush=True)
