@@ -330,8 +330,8 @@ constexpr Directive kMembership[] = {
     YesNo<&C::proxy_split_commands>(
         "proxy-split-commands",
         "On the proxy port of a sharded cluster, run MGET, MSET, their JSON forms, DEL, UNLINK, "
-        "EXISTS and TOUCH "
-        "across hash slots, and FLUSHDB and FLUSHALL in all shards. They are then not atomic.",
+        "EXISTS and TOUCH across hash slots, and FLUSHDB and FLUSHALL in all shards. They are then "
+        "not atomic.",
         kRuntime),
     YesNo<&C::proxy_split_transactions>(
         "proxy-split-transactions",

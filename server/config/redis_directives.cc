@@ -296,15 +296,13 @@ constexpr Row kRows[] = {
      kLines,
      {Fate::kDiffers,
       "no file is loaded. JSON, Bloom filters and search are built in (builtin-modules), and the "
-      "commands "
-      "of other modules are unknown"}},
+      "commands of other modules are unknown"}},
     {"loadmodule-ex",
      "",
      kLines,
      {Fate::kDiffers,
       "no file is loaded. JSON, Bloom filters and search are built in (builtin-modules), and the "
-      "commands "
-      "of other modules are unknown"}},
+      "commands of other modules are unknown"}},
     {"min-replicas-to-write",
      "0",
      kNumber,

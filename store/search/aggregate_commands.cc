@@ -55,7 +55,7 @@ void ReplyTuples(const Tuples& tuples, size_t total, const std::vector<std::stri
   if (IsResp3(reply)) EndResults(reply);
 }
 
-// It is kept, because the caller may have to ask for the reply again.
+// A page is kept after its reply, because the caller may have to ask for the reply again.
 struct Page : SlicedRead {
   // Takes the cursor's next page, and stores the rest under a new number.
   Page(Call& call, std::unique_ptr<Cursor> cursor) : columns(cursor->columns) {

@@ -104,7 +104,7 @@ bool Candidates::AddPostings(const Condition& clause, Slice& slice) {
     const Term* const term = index_.dictionary().At(terms[term_]);
     slice.work += kMissWork;
     if (term == nullptr) continue;
-    // It adds at least one row, so that the query advances.
+    // A slice adds at least one row, so that the query advances.
     Work left = std::max<Work>((slice.most_work - slice.work) / kPostingWork, 1);
     slice.work += std::min(left, static_cast<Work>(term->rows.size())) * kPostingWork;
     for (auto at = term->rows.lower_bound(row_), end = term->rows.end(); at != end; ++at) {

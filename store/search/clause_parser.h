@@ -18,7 +18,7 @@ class ClauseParser {
   ClauseParser(QueryText& text, const Schema& schema, const QueryOptions& options, Query& query)
       : text_(text), schema_(schema), options_(options), query_(query) {}
 
-  // Those of the named fields that have indexed text. Without names, all of them.
+  // The named fields that have indexed text. Without names, all such fields.
   [[nodiscard]] FieldSet TextFields(std::optional<Argv> names) const;
   [[nodiscard]] bool IsAtWord() const;
   // A word, a pattern or a phrase. Nothing: it is a stop word.

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/search/matcher.h"
-#include "base/widest_vectors.h"
 
 #include <algorithm>
 #include <utility>
 
+#include "base/widest_vectors.h"
 #include "store/command/same_math.h"
 
 namespace kvorum::store::search {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a command can return of a match, or can sort by.
+// The values of a match that a command can return, or can sort by.
 #pragma once
 
 #include <cstddef>

@@ -72,7 +72,7 @@ bool Scan::TestCandidates(Slice& slice) {
         only_ranks ? matcher_->AreBeyond(collector_.most_distance(), group, slice) : 0;
     if (!only_ranks) Prefetch(group);
     size_t done = 0;
-    // It tests at least one row, so that the query advances.
+    // A slice tests at least one row, so that the query advances.
     for (; done < size && (done == 0 || !slice.IsOver()); ++done) {
       if (!only_ranks && !query_.vectors.empty() && done + 2 < size)
         index_.vectors(query_.vectors.back().field).Prefetch(group[done + 2]);

@@ -32,11 +32,9 @@ class Searcher final : private store::ReplySink {
     machine_.Apply(Index(1), store::EncodeFeatureRaise(store::kFeatureLevel, 1), nullptr);
     for (const std::string_view line :
          {"FT.CREATE|h|PREFIX|1|h|SCHEMA|t|TEXT|INDEXEMPTY|c|TAG|INDEXMISSING|n|NUMERIC|g|GEO|v|"
-          "VECTOR|FLAT|6|TYPE|"
-          "INT8|DIM|2|DISTANCE_METRIC|COSINE",
+          "VECTOR|FLAT|6|TYPE|INT8|DIM|2|DISTANCE_METRIC|COSINE",
           "FT.CREATE|j|ON|JSON|PREFIX|1|j|SCHEMA|$.t|AS|t|TEXT|$..c|AS|c|TAG|$.n|AS|n|NUMERIC|$.v|"
-          "AS|v|VECTOR|FLAT|6|"
-          "TYPE|FLOAT16|DIM|1|DISTANCE_METRIC|IP",
+          "AS|v|VECTOR|FLAT|6|TYPE|FLOAT16|DIM|1|DISTANCE_METRIC|IP",
           "HSET|h1|t|red apples run|c|a,b|n|1|g|1,2|v|ab", "HSET|h2|t|Ärger red red|n|-inf|v|zA",
           "HSET|h3|t||c|b", R"(JSON.SET|j1|$|{"t":["red","pear"],"c":true,"n":[1,2],"v":[0.5]})",
           R"(JSON.SET|j2|$|{"t":null,"o":{"c":["a"]},"n":3})"})
