@@ -139,6 +139,9 @@ void RunImported(Call& call, uint8_t database, Argv argv, uint64_t place, resp::
   const CommandRow* const row = StoreIndex().FindFor(argv);
   if (row == nullptr || row->Has(kFlagAdmin) || row->level > call.feature_level())
     return reply.Error("unknown command");
+  // An index of the same name here may cover other keys than DD has deleted at the source.
+  if (row->opcode == Opcode::kFtDropindex)
+    return reply.Error("unknown command, because search indexes are not imported");
   if (call.IsOff(*row)) return reply.Error("unknown command, because builtin-modules is off");
   if (!CheckArity(*row, argv.size())) return ReplyWrongArity(*row, reply);
   call.RunInner({row, argv, database, false}, place, reply);

@@ -259,6 +259,14 @@ TEST_F(ImportedJson, GoesOnAfterAnAdditionToAFullFilter) {
   EXPECT_EQ(store_.RunLine("BF.CARD f"), "(integer) 1");
 }
 
+TEST_F(ImportedJson, DeletesNoDocumentsByAnIndexOfTheSameName) {
+  const std::string trouble = Import(
+      SourceKind::kRedis8,
+      {{"FT.CREATE", "i", "ON", "JSON", "SCHEMA", "$.l", "NUMERIC"}, {"FT.DROPINDEX", "i", "DD"}});
+  EXPECT_NE(trouble.find("search indexes are not imported"), std::string::npos) << trouble;
+  EXPECT_TRUE(store_.machine().Look(0, "k").has_value());
+}
+
 TEST_F(ImportedJson, FailsWhereTheSourceMayDiffer) {
   const std::pair<SourceKind, Words> cases[] = {
       {SourceKind::kRedis8, {"JSON.NUMINCRBY", "k", "$.l[0,0]", "1"}},
