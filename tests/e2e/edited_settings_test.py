@@ -105,8 +105,9 @@ class EditedSettings(unittest.TestCase):
         names = ("timeout", "tcp-keepalive", "save", "proto-max-bulk-len", "masterauth", "tls-protocols")
         self.assertEqual([node.setting(name) for name in names], ["77", "6", "", str(512 << 20), "-v", "TLSv1.2"])
         self.assertIn(b"exporter", node.ask("ACL", "USERS"))
-        node.ask("ACL", "SETUSER", "u", "+@JSON", "~+@json", "(+@bloom +get", "-@search)")
-        self.assertRegex(node.ask("ACL", "LIST")[-1], rb"~\+@json .*-@all \+@json \(.*-@all \+@bloom \+get\)$")
+        node.ask("ACL", "SETUSER", "u", "+@JSON", "~+@json", "(+@bloom +get -@search", "-@timeseries)")
+        self.assertRegex(node.ask("ACL", "LIST")[-1],
+                         rb"~\+@json .*-@all \+@json \(.*-@all \+@bloom \+get -@search\)$")
         self.assertIn(b"availability_zone:eu-1a\r\n", node.ask("INFO", "server"))
         self.assertEqual(node.ask("HELLO", 2)[-2:], [b"availability_zone", b"eu-1a"])
         self.assertEqual(node.ask("CONFIG", "SET", "client-query-buffer-limit", "64mb"), "OK")
