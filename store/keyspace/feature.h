@@ -160,6 +160,8 @@ inline constexpr FeatureLevel kNumberedMessagesLevel = 13;
 inline constexpr FeatureLevel kScriptPagesLevel = 13;
 // JSON, Bloom filters and search, once builtin-modules is on.
 inline constexpr FeatureLevel kModulesLevel = 13;
+// Clusters with automatic node ids can have several shards.
+inline constexpr FeatureLevel kShardNumberLevel = 13;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
 inline constexpr size_t kMaxReleaseBytes = 32;
