@@ -8,5 +8,5 @@ kvorum_library(commands HEADERS kvorum_node_headers
     leadership.cc membership.cc memory.cc monitor.cc pubsub.cc raft.cc replication.cc sentinel.cc server.cc
     shards.cc slot_stats.cc slowness.cc snapshots.cc tracking.cc transactions.cc wait.cc
     maintenance.cc undo.cc retire.cc slot_migration.cc identity.cc client_list.cc migrate.cc
-    exec_conditions.cc problem_log.cc modules.cc
+    exec_conditions.cc problem_log.cc modules.cc numbered_shards.cc
   LINK kvorum_node kvorum_metrics)

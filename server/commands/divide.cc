@@ -7,6 +7,7 @@
 
 #include "server/commands/fields.h"
 #include "server/commands/local_call.h"
+#include "server/commands/numbered_shards.h"
 #include "server/commands/subcommands.h"
 #include "server/config/error_prefixes.h"
 #include "server/node/execute/wait_list.h"
@@ -27,6 +28,7 @@ struct DivisionPlan {
   raft::Configuration::Ids founders;
   std::optional<SlotRange> range;
   int64_t percent = 0;
+  std::optional<int64_t> shard;  // the new shard's number, with node-id auto
   bool dry_run = false;
   bool force = false;
 };
@@ -52,6 +54,8 @@ bool ParseDivision(LocalCall& call, DivisionPlan& plan) {
         plan.percent = resp::ParseInteger(share.substr(0, share.size() - 1)).value_or(0);
       if (plan.percent < 1 || plan.percent > 99)
         options.Fail("ERR KEYS takes a share from 1% to 99%");
+    } else if (options.Is("shard")) {
+      plan.shard = options.Integer();
     } else if (options.Is("dryrun")) {
       plan.dry_run = true;
     } else if (options.Is("force")) {
@@ -126,6 +130,7 @@ std::string ObstacleOf(const Node& node, const DivisionPlan& plan) {
              " covers several slots: give its prefix and its stream one hash tag, or remove it";
     }
   }
+  if (plan.shard) return SplitRefusal(node, *plan.shard, plan.founders);
   if (plan.range == kNoSlots) return node.groups().LevelRefusal(store::kMigrationLevel);
   return node.member().core().configuration().group.slots.empty() ? "ERR this shard has no slots"
                                                                   : "";
@@ -140,8 +145,9 @@ std::string WarningOf(Node& node, const DivisionPlan& plan) {
   const raft::Core& core = node.member().core();
   if (plan.founders.size() < std::min<size_t>(core.voters().size(), 3))
     return "ERR a group of fewer than three nodes stops when one of them fails";
-  if (const std::vector<SplitRisk> risks = node.split_risks().Recent(); !risks.empty())
-    return "ERR " + TextOf(risks.front());
+  // A cluster that grows by several shards must not stop halfway for requests of the new nodes.
+  const std::vector<SplitRisk> risks = node.split_risks().Recent();
+  if (!risks.empty() && plan.shard.value_or(0) <= 2) return "ERR " + TextOf(risks.front());
   for (const NodeId id : plan.founders) {
     const bool ready = core.KeepsUp(id) && node.wire().IsConnected(id);
     if (!ready)
@@ -240,10 +246,13 @@ bool JoinEarlierTry(LocalCall& call, const DivisionPlan& plan) {
 }  // namespace
 
 void RaftDivide(LocalCall& call) {
-  if (call.node.config().auto_id)
-    return call.reply.Error("ERR a cluster with node-id auto cannot be split into shards");
   DivisionPlan plan;
   if (!ParseDivision(call, plan)) return;
+  if (call.node.config().auto_id && (!plan.shard || plan.range != kNoSlots))
+    return call.reply.Error(
+        "ERR with node-id auto, a split needs EMPTY SHARD: use kvorum-tool scale");
+  if (!call.node.config().auto_id && plan.shard)
+    return call.reply.Error("ERR SHARD needs node-id auto");
   const raft::Core& core = call.node.member().core();
   if (!core.IsLeader()) return RefuseChange(call, raft::ChangeError::kNotLeader);
   if (!call.node.member().KnowsFeatureLevel())

@@ -10,13 +10,13 @@
 #include "disk/files.h"
 #include "server/commands/fields.h"
 #include "server/commands/local_call.h"
+#include "server/commands/numbered_shards.h"
 #include "server/commands/subcommands.h"
 #include "server/config/cluster_id.h"
 #include "server/config/cluster_nodes.h"
 #include "server/config/peer_trust.h"
 #include "server/node/cluster/feature_teller.h"
 #include "server/node/cluster/neighbours.h"
-#include "server/node/topology/slot_ownership.h"
 #include "server/startup/auto_id.h"
 #include "store/command/options.h"
 
@@ -35,6 +35,7 @@ struct JoinRequest {
   NodeId former_id;
   uint64_t former_incarnation = 0;
   bool learner = false;
+  uint64_t shard = 1;
 };
 
 bool ParseJoin(LocalCall& call, JoinRequest& request) {
@@ -60,6 +61,8 @@ bool ParseJoin(LocalCall& call, JoinRequest& request) {
     } else if (options.Is("formerly")) {
       request.former_id = NodeId(number(INT64_MAX));
       hex(request.former_incarnation);
+    } else if (options.Is("shard")) {
+      request.shard = number(INT64_MAX);
     } else if (options.Is("learner")) {
       request.learner = true;
     } else {
@@ -94,8 +97,8 @@ std::string JoinRefusal(Node& node, const JoinRequest& request) {
     return std::string(kJoinNeverMet) + "that data directory";
   }
   if (node.neighbours().Yields()) return std::string(kErrJoinWhileYielding);
-  if (node.ownership().HasShardRecord())
-    return "ERR node-id auto is not supported in a cluster with several shards";
+  if (std::string error = ShardRefusal(node, request.shard, request.place.address); !error.empty())
+    return error;
   if (!core.IsLeader()) {
     const std::optional<NodeAddress> leader = node.neighbours().PlaceOf(core.leader());
     if (!leader) return "CLUSTERDOWN no leader is known";
@@ -103,6 +106,7 @@ std::string JoinRefusal(Node& node, const JoinRequest& request) {
   }
   if (node.config().Self().peer_port == 0) return "ERR this node has no peer port";
   if (!node.member().KnowsFeatureLevel()) return "TRYAGAIN the leader is new";
+  if (!KnowsAllIds(node)) return "TRYAGAIN a split or slot migration of this shard is ending";
   if (node.addresses().MisleadsNewMembers()) return std::string(kErrAddressesNotRecorded);
   std::string fault = TrustFaultOf(node.config(), request.place.address.host);
   if (fault.empty()) fault = node.feature().RefusalOf(NodeId(), request.level);
@@ -155,18 +159,16 @@ void RemovePredecessor(LocalCall& call, const JoinRequest& request, NodeId id) {
 }
 
 void AddNewMember(LocalCall& call, const JoinRequest& request) {
-  const raft::Configuration& members = call.node.member().core().configuration();
-  const NodeId highest = std::max({members.removed_up_to, members.Members().back(), request.above,
-                                   call.node.config().cluster_nodes.back().id});
   // Older releases cannot read a place with an incarnation.
   if (call.node.machine().feature_level() < store::kCorrectedLevel)
     return call.reply.Error("TRYAGAIN the feature level is too low: see RAFT INFO");
-  ProposeStep(call,
-              {.kind = raft::Change::Kind::kAdd,
-               .id = highest + 1,
-               .address = PlaceText(request.place),
-               .stays_learner = request.learner},
-              "adding");
+  ProposeStep(
+      call,
+      {.kind = raft::Change::Kind::kAdd,
+       .id = NextNodeId(call.node, request.above),
+       .address = PlaceText(request.place),
+       .stays_learner = request.learner || request.shard != call.node.config().shard_number},
+      "adding");
 }
 
 }  // namespace

@@ -123,6 +123,14 @@ void AddMaintenance(Fields& fields, const Node& node) {
   fields.Add("import", import.active() ? import.Description() : "none");
   fields.Add("peer_tls", std::string(kPeerTlsNames[static_cast<size_t>(config.peer_tls)]));
   fields.Add("settings_digest", uint64_t{DigestOfUniformSettings(config)});
+  fields.Add("shard_number", config.auto_id ? config.shard_number : 0);
+  std::string retired;
+  for (const auto& [id, far] : node.groups().far_nodes()) {
+    if (far.place && !node.groups().records().contains(far.branch))
+      retired +=
+          (retired.empty() ? "" : " ") + far.place->host + ":" + std::to_string(far.place->port);
+  }
+  fields.Add("retired_nodes", retired.empty() ? "none" : retired);
 }
 
 void Info(LocalCall& call) {

@@ -6,6 +6,7 @@
 
 #include "disk/files.h"
 #include "server/commands/local_call.h"
+#include "server/commands/numbered_shards.h"
 #include "server/commands/subcommands.h"
 #include "server/node/cross_shard/script_handover.h"
 #include "server/node/execute/batches.h"
@@ -103,6 +104,8 @@ void RaftRetire(LocalCall& call) {
     return call.reply.Error("ERR this shard still owns the slots " + own.slots.Text() +
                             ": kvorum-tool rebalance --drain moves them");
   }
+  if (const std::string error = RetirementRefusal(node); !error.empty())
+    return call.reply.Error(error);
   if (!HasSharedItsChanges(node))
     return call.reply.Error("TRYAGAIN no other shard has this one's users, functions and settings");
   if (!HasSharedItsScripts(call)) return;

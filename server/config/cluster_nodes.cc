@@ -68,6 +68,20 @@ std::string PortFaultOf(const Config& config, const NodeAddress& self) {
   return {};
 }
 
+std::string ShardNumberFaultOf(const Config& config) {
+  if (config.shard_number == 1)
+    return config.parent_seeds.empty() ? "" : "shard-parent needs a shard-number above 1";
+  if (config.parent_seeds.empty()) return "a shard-number above 1 needs shard-parent";
+  if (config.cluster_nodes.size() != kSeedsOfLaterShard)
+    return "a shard-number above 1 needs three addresses in cluster-nodes";
+  for (const NodeAddress& parent : config.parent_seeds) {
+    if (IsSeedOrExtra(config, parent))
+      return "shard-parent has an address of this shard: " + AddressText(parent);
+    if (std::string fault = TrustFaultOf(config, parent.host); !fault.empty()) return fault;
+  }
+  return {};
+}
+
 }  // namespace
 
 bool IsPrintableHost(std::string_view host) {
@@ -161,6 +175,11 @@ std::vector<NodeAddress> OtherAutoAddresses(const Config& config) {
   return others;
 }
 
+bool IsSeedOrExtra(const Config& config, const NodeAddress& address) {
+  return IsSamePeer(config.Self(), address) || HasPeer(config.cluster_nodes, address) ||
+         HasPeer(config.extra_nodes, address);
+}
+
 const NodeAddress* FindSeed(const Config& config, const NodeAddress& address) {
   const auto found = std::ranges::find_if(
       config.cluster_nodes, [&](const NodeAddress& seed) { return IsSameAddress(seed, address); });
@@ -171,6 +190,8 @@ std::string AutoIdFaultOf(const Config& config) {
   if (!config.auto_id) {
     if (config.node_address) return "node-address needs node-id auto";
     if (!config.extra_nodes.empty()) return "cluster-extra-nodes needs node-id auto";
+    if (config.shard_number > 1) return "shard-number needs node-id auto";
+    if (!config.parent_seeds.empty()) return "shard-parent needs node-id auto";
     return config.forget_after_s != 0 ? "cluster-forget-after needs node-id auto" : "";
   }
   if (!config.node_address || config.cluster_nodes.empty())
@@ -184,7 +205,7 @@ std::string AutoIdFaultOf(const Config& config) {
     if (&other != seed && ShareAPort(other, *config.node_address))
       return "node-address shares a port with another address of cluster-nodes";
   }
-  return {};
+  return ShardNumberFaultOf(config);
 }
 
 uint16_t NamedPortOf(const Config& config) {

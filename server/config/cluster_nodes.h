@@ -50,6 +50,12 @@ bool HasPeer(std::span<const NodeAddress> addresses, const NodeAddress& peer);
 // With `node-id auto`: the seeds and extras other than this node. Otherwise none.
 std::vector<NodeAddress> OtherAutoAddresses(const Config& config);
 
+// This node counts as one, too.
+bool IsSeedOrExtra(const Config& config, const NodeAddress& address);
+
+// A split takes all of them, so none stays behind as a learner of the shard before.
+inline constexpr size_t kSeedsOfLaterShard = 3;
+
 // The seed at this address, or nullptr.
 const NodeAddress* FindSeed(const Config& config, const NodeAddress& address);
 

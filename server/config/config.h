@@ -70,6 +70,8 @@ struct Config {
   std::optional<NodeAddress> node_address;
   std::vector<NodeAddress> extra_nodes;  // without ids
   uint32_t forget_after_s = 0;           // 0: never
+  uint32_t shard_number = 1;
+  std::vector<NodeAddress> parent_seeds;  // of the shard with the number before, without ids
 
   // several groups
   std::vector<FirstGroup> first_groups;  // sorted by slots; empty: the cluster begins as one group
@@ -252,7 +254,9 @@ struct Config {
   [[nodiscard]] bool UsesGreeter() const { return UsesTls() || !proxy_protocol_from.empty(); }
   // Whatever the feature level is.
   [[nodiscard]] bool PeersMustEncrypt() const { return tls_cluster || tls_replication; }
+  // The ids in cluster-nodes are those of the first shard's founders.
   [[nodiscard]] const NodeAddress* Find(NodeId id) const {
+    if (shard_number > 1) return nullptr;
     for (const NodeAddress& node : cluster_nodes) {
       if (node.id == id) return &node;
     }

@@ -20,6 +20,7 @@
 #include "server/config/first_groups.h"
 #include "server/config/peer_trust.h"
 #include "server/config/secrets.h"
+#include "store/keyspace/group_state.h"
 #include "store/keyspace/limits.h"
 
 namespace kvorum::server {
@@ -65,16 +66,18 @@ std::string GetNodeAddress(const Config& config) {
   return config.node_address ? AddressText(*config.node_address) : "";
 }
 
-std::string SetExtraNodes(Config& config, Words words) {
-  config.extra_nodes.clear();
+template <auto kList>
+std::string SetAddresses(Config& config, Words words) {
+  (config.*kList).clear();
   for (const std::string_view word : words) {
-    if (std::string fault = AddAddress(config.extra_nodes, word); !fault.empty()) return fault;
+    if (std::string fault = AddAddress(config.*kList, word); !fault.empty()) return fault;
   }
   return {};
 }
-std::string GetExtraNodes(const Config& config) {
+template <auto kList>
+std::string GetAddresses(const Config& config) {
   std::string text;
-  for (const NodeAddress& node : config.extra_nodes)
+  for (const NodeAddress& node : config.*kList)
     text += (text.empty() ? "" : " ") + AddressText(node);
   return text;
 }
@@ -296,12 +299,20 @@ constexpr Directive kMembership[] = {
     {"cluster-extra-nodes",
      "With node-id auto: addresses at which further members may run. Empty nodes bootstrap a "
      "cluster only if these are empty too, or their names do not resolve.",
-     SetExtraNodes, GetExtraNodes, false, true},
+     SetAddresses<&C::extra_nodes>, GetAddresses<&C::extra_nodes>, false, true},
     Number<&C::forget_after_s, 0, kMaxSeconds>(
         "cluster-forget-after",
         "With node-id auto: seconds of silence after which the leader removes a member whose "
         "address is not in cluster-nodes. 0: never.",
         kRuntime),
+    Number<&C::shard_number, 1, store::kMaxGroups>(
+        "shard-number",
+        "With node-id auto: the shard that this node belongs to. Above 1, cluster-nodes has that "
+        "shard's three seeds, and the node never bootstraps a cluster."),
+    {"shard-parent",
+     "With a shard-number above 1: the seeds of the shard before this one, each written as "
+     "host:port@peer-port. This shard's seeds join it as learners, until they are split off.",
+     SetAddresses<&C::parent_seeds>, GetAddresses<&C::parent_seeds>, false, true},
     Text<&C::join>(
         "join",
         "Peer address (host:port) of any member. At its first start this node asks to be added."),

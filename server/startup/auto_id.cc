@@ -131,12 +131,12 @@ Status AutoId::Save(const disk::NewNode& node) {
   return status;
 }
 
-bool AutoId::MayBootstrap() const {
-  return !node_->saw_cluster && FindSeed(config_, *config_.node_address) != nullptr;
-}
+bool AutoId::MayBootstrap() const { return IsOfFirstShard() && !node_->saw_cluster && IsSeed(); }
+
+bool AutoId::IsSeed() const { return FindSeed(config_, *config_.node_address) != nullptr; }
 
 uint64_t AutoId::ProposedCluster() const {
-  if (FindSeed(config_, *config_.node_address) == nullptr) return 0;
+  if (!IsOfFirstShard() || !IsSeed()) return 0;
   return ClusterOfFounders(config_, node_->founders);
 }
 
@@ -148,6 +148,7 @@ std::vector<NodeAddress> AutoId::Addressees() const {
   };
   std::ranges::for_each(config_.cluster_nodes, add);
   if (MayBootstrap() || HasOneSeed()) std::ranges::for_each(config_.extra_nodes, add);
+  if (IsSeed()) std::ranges::for_each(config_.parent_seeds, add);
   if (caller_) add(*caller_);
   if (leader_) add(*leader_);
   return all;
@@ -164,6 +165,8 @@ std::vector<std::string> AutoId::Request() const {
                                     "ABOVE",
                                     std::to_string(config_.cluster_nodes.back().id.value())};
   if (config_.learner) words.emplace_back("LEARNER");
+  if (config_.shard_number > 1)
+    words.insert(words.end(), {"SHARD", std::to_string(config_.shard_number)});
   if (dialled_as_ != NodeId())
     words.insert(words.end(), {"REPLACES", std::to_string(dialled_as_.value())});
   if (former_) words.insert(words.end(), {"CLUSTER", disk::Hex16(former_->cluster_id)});
@@ -175,7 +178,7 @@ std::vector<std::string> AutoId::Request() const {
 }
 
 std::string AutoId::OwnReply() const {
-  if (node_->saw_cluster) return std::string(kJoinsReply);
+  if (node_->saw_cluster || !IsOfFirstShard()) return std::string(kJoinsReply);
   return std::string(kEmptyReply) + disk::Hex16(node_->incarnation) + " " +
          disk::Hex16(ProposedCluster()) + "\r\n";
 }
@@ -236,7 +239,9 @@ void AutoId::HearCluster(const Answer& answer) {
     leader_ = ParseAddress(NodeId(), line.substr(kJoinAtLeader.size()));
   const auto id = NumberField(answer.reply, "node_id");
   const auto cluster = NumberField(answer.reply, "cluster_id");
-  if (id && cluster) identity_ = {*cluster, NodeId(*id), node_->incarnation};
+  if (!id || !cluster) return;
+  identity_ = {*cluster, NodeId(*id), node_->incarnation};
+  admitted_by_ = answer.from;
 }
 
 // Why this answer does not let the node go on. During a bootstrap, "" if it does.

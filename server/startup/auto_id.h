@@ -8,6 +8,8 @@
 // - If all seeds are empty, each proposes to bootstrap with the incarnations that it has heard. A
 //   seed bootstraps when all have made the same proposal. An incarnation makes one proposal in its
 //   life, so it belongs to one cluster at most. A seed whose proposal fails draws a new one.
+// - Only the first shard bootstraps. A seed of a later one also asks the seeds of shard-parent
+//   (server/commands/join.cc).
 #pragma once
 
 #include <cstdint>
@@ -49,6 +51,8 @@ class AutoId final : public Phase {
   // Puts the ids into the configuration, and deletes the data of a former id.
   Status Adopt();
   [[nodiscard]] uint64_t incarnation() const { return identity_->incarnation; }
+  // The node that has told the new id. Nothing: the directory had it already, or has bootstrapped.
+  [[nodiscard]] const std::optional<NodeAddress>& admitted_by() const { return admitted_by_; }
   // Call it after Boot. A founder writes the first members into its log.
   Status Finish(Booted& booted);
 
@@ -57,6 +61,8 @@ class AutoId final : public Phase {
   [[nodiscard]] std::vector<std::string> Request() const;
   [[nodiscard]] std::string OwnReply() const;
   [[nodiscard]] bool HasOneSeed() const { return config_.cluster_nodes.size() == 1; }
+  [[nodiscard]] bool IsOfFirstShard() const { return config_.shard_number == 1; }
+  [[nodiscard]] bool IsSeed() const;
   [[nodiscard]] bool MayBootstrap() const;
   [[nodiscard]] uint64_t ProposedCluster() const;
   Status Save(const disk::NewNode& node);
@@ -74,6 +80,7 @@ class AutoId final : public Phase {
   bool needs_witness_ = false;              // no node has said yet that it has met `former_`
   std::optional<NodeAddress> leader_;
   std::optional<NodeAddress> caller_;
+  std::optional<NodeAddress> admitted_by_;
   NodeId dialled_as_;
   Micros opened_at_ = 0;
   Micros delay_us_ = 0;  // before the next round

@@ -84,9 +84,15 @@ Status Startup::LoadWithAutoId() {
   Status status = auto_id_->Adopt();
   if (status.ok()) status = Load(auto_id_->incarnation());
   if (!status.ok()) return status;
-  if (members_.group.InUse())
-    return {StatusCode::kInvalid, "node-id auto is not supported with several shards"};
+  // Two shards with one number would draw the same ids.
+  if (members_.group.branch != Branch() && config_.shard_number == 1) {
+    return {StatusCode::kInvalid,
+            config_.dir +
+                " has the data of another shard than the first: check shard-number and the mount. "
+                "Shards with fixed ids cannot switch to node-id auto"};
+  }
   if (status = CheckOwnAddress(config_, members_); !status.ok()) return status;
+  if (status = ReadBackupSeeds(); !status.ok()) return status;
   const bool is_listed = config_.Find(config_.node_id) != nullptr;
   result_.learns_members = !is_listed || configured_cluster_ != config_.cluster_id;
   // A cluster that was bootstrapped with fixed ids has its first members in no entry.
@@ -95,7 +101,8 @@ Status Startup::LoadWithAutoId() {
     if (!result_.began_alone && result_.learns_members) return OtherFirstMembers(config_);
     result_.learns_members = false;
   }
-  const bool is_alone = members_.IsSoleVoter(config_.node_id) || result_.began_alone;
+  const bool is_alone =
+      (members_.IsSoleVoter(config_.node_id) && !members_.group.InUse()) || result_.began_alone;
   return Then(&Startup::AskForUsers,
               is_alone ? &rivals_.emplace(config_, result_.rivals) : nullptr);
 }
@@ -239,6 +246,8 @@ Status Startup::AskForUsers() {
     if (config_.Find(member.id) == nullptr) others.push_back(member);
   }
   std::erase_if(others, [self](const NodeAddress& node) { return node.id == self; });
+  // The seeds of a later shard may be empty, or have the log of a retired shard.
+  if (config_.shard_number > 1 && auto_id_->admitted_by()) others = {*auto_id_->admitted_by()};
   return Then(&Startup::NoteUsers,
               &users_.emplace(ClusterIdOf(config_), member_to_join_, std::move(others)));
 }

@@ -74,9 +74,8 @@ bool AddressBook::MisleadsNewMembers() const {
 
 bool AddressBook::IsConfigured(const NodeAddress& address) const {
   const Config& config = around_.config();
-  return IsSamePeer(config.Self(), address) || HasPeer(config.cluster_nodes, address) ||
-         HasPeer(config.extra_nodes, address) || HasPeer(config.shard_seeds, address) ||
-         (join_ && ShareAPort(*join_, address));
+  return IsSeedOrExtra(config, address) || HasPeer(config.parent_seeds, address) ||
+         HasPeer(config.shard_seeds, address) || (join_ && ShareAPort(*join_, address));
 }
 
 bool AddressBook::IsKnown(const NodeAddress& address) const {

@@ -25,6 +25,15 @@ bool AutoMembers::IsExtra(NodeId id) const {
   return neighbours_.FreeSeeds().empty();
 }
 
+bool AutoMembers::IsUnsplit() const {
+  const Config& config = around_.config();
+  if (config.shard_number == 1) return false;
+  return std::ranges::none_of(around_.member().core().configuration().AllVoters(), [&](NodeId id) {
+    const std::optional<NodeAddress> place = neighbours_.PlaceOf(id);
+    return place && IsSeedOrExtra(config, *place);
+  });
+}
+
 bool AutoMembers::MayVote() const {
   const raft::Core& core = around_.member().core();
   const auto votes = [&](const raft::Configuration& members) {
@@ -36,7 +45,7 @@ bool AutoMembers::MayVote() const {
 bool AutoMembers::WantsVote() const {
   const raft::Core& core = around_.member().core();
   return around_.config().auto_id && !around_.config().learner && !has_voted_ && !stopping_since_ &&
-         core.configuration().IsLearner(core.id());
+         core.configuration().IsLearner(core.id()) && !IsUnsplit();
 }
 
 bool AutoMembers::HoldsShutdown() const {

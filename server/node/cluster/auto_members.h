@@ -6,6 +6,7 @@
 // - An extra gives up its vote when it stops, and every node asks for its vote when it starts.
 // - The leader removes extras that stay away.
 // - A node that was removed starts again as a new one.
+// - A seed of a later shard stays a learner of the shard before it, until RAFT SPLIT.
 #pragma once
 
 #include <optional>
@@ -24,6 +25,8 @@ class AutoMembers {
   void Tend(bool caught_up, bool draining);
   void OnWish(NodeId from, VoteWish wish);
 
+  // This node has a shard-number above 1, and the voters that it knows are of an earlier shard.
+  [[nodiscard]] bool IsUnsplit() const;
   // This node has started as a learner, and asks to be promoted.
   [[nodiscard]] bool WantsVote() const;
   // This node stops, and should wait a little more for its demotion.
