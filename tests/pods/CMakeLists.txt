@@ -1,7 +1,9 @@
 kvorum_library(pods COLD
-  SOURCES crash_run.cc fault_run.cc operator_run.cc pod.cc stateful_set.cc world.cc
+  SOURCES crash_run.cc fault_run.cc operator_run.cc pod.cc release.cc scale_job.cc shard_run.cc
+          stateful_set.cc world.cc
   LINK kvorum_memory_files kvorum_server)
 kvorum_program(kvorum-pods COLD SOURCES main.cc LINK kvorum_pods)
 kvorum_seeded_test(sim_pods SEEDS 60 LABELS sim COMMAND kvorum-pods faults FIRST COUNT)
 kvorum_seeded_test(sim_pods_crashes SEEDS 30 LABELS sim COMMAND kvorum-pods crashes FIRST COUNT)
 kvorum_seeded_test(sim_pods_operations SEEDS 40 LABELS sim COMMAND kvorum-pods operations FIRST COUNT)
+kvorum_seeded_test(sim_pods_shards SEEDS 20 LABELS sim COMMAND kvorum-pods shards FIRST COUNT)

@@ -13,9 +13,10 @@ int main(int argc, char** argv) {
   namespace pods = kvorum::pods;
   const std::map<std::string, void (*)(pods::World&)> kinds = {{"faults", pods::RunFaults},
                                                                {"operations", pods::RunOperations},
-                                                               {"crashes", pods::RunCrashPoints}};
+                                                               {"crashes", pods::RunCrashPoints},
+                                                               {"shards", pods::RunShards}};
   if (argc != 4 || !kinds.contains(argv[1])) {
-    std::cerr << "usage: kvorum-pods faults|operations|crashes FIRST COUNT\n";
+    std::cerr << "usage: kvorum-pods faults|operations|crashes|shards FIRST COUNT\n";
     return 2;
   }
   const uint64_t first = std::strtoull(argv[2], nullptr, 10);

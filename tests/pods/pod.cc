@@ -10,6 +10,7 @@
 #include "server/node/admission.h"
 #include "server/node/cluster/neighbours.h"
 #include "server/node/session/sessions.h"
+#include "tests/pods/release.h"
 #include "tests/pods/world.h"
 
 namespace kvorum::pods {
@@ -32,7 +33,7 @@ bool Pod::Reaches(const Pod& other) const {
   const auto is_isolated = [](const Pod& pod) {
     return pod.set_.At(pod.ordinal_).isolated_until > pod.world_.now().boot_us;
   };
-  return !other.ended() && !is_isolated(*this) && !is_isolated(other);
+  return !other.ended() && !is_isolated(*this) && !is_isolated(other) && set_.Reaches(other.set_);
 }
 
 bool Pod::IsReady() const {
@@ -77,6 +78,7 @@ void Pod::Terminate() {
 }
 
 void Pod::RestartAsNewNode() {
+  if (set_.chart().release != nullptr) set_.chart().release->StartsAnew(*this);
   Terminate();
   restarts_ = true;
 }
@@ -89,6 +91,10 @@ void Pod::StepStartup() {
   heard_.now = world_.now().boot_us;
   if (heard_.now < next_step_at_) return;
   next_step_at_ = heard_.now + rng.Between(0, rng.OneIn(1, 20) ? 900'000 : 50'000);
+  if (const auto late = std::exchange(late_reply_, nullptr); late && !late->empty()) {
+    heard_.answers.back().status = Status::Ok();
+    heard_.answers.back().reply = *late;
+  }
   if (heard_.answers.size() < round_.questions.size())
     return heard_.answers.push_back(AnswerTo(round_.questions[heard_.answers.size()]));
   const Status status = startup_.Hear(std::exchange(heard_, {}));
@@ -118,22 +124,30 @@ server::Answer Pod::AnswerTo(const server::Question& question) {
     if (!Call(**found, NodeId(), server::LinkKind::kKnock))
       answer.status = {StatusCode::kIo, "no link"};
   } else {
-    answer.reply = (*found)->Reply(question.argv);
+    if (node_ == nullptr) late_reply_ = std::make_shared<std::string>();
+    answer.reply = (*found)->Reply(question.argv, late_reply_);
     if (answer.reply.empty()) answer.status = {StatusCode::kBusy, "no reply"};
   }
   return answer;
 }
 
-// A reply that takes longer than one turn is lost, as that of RAFT ADD mostly is.
-std::string Pod::Reply(const std::vector<std::string>& argv) {
+// With ACL users, each reply takes a round trip to the leader. So does that of RAFT ADD.
+std::string Pod::Reply(const std::vector<std::string>& argv,
+                       const std::shared_ptr<std::string>& late) {
   if (node_ == nullptr) return round_.own_reply;
   server::Session* const session =
       node_->Open(server::PortKind::kCluster, server::Source::kJoiningNode);
+  session->login = {};
+  session->SetAuthenticated(true, world_.now().boot_us);
   session->input = server::RequestOf(argv);
   node_->Touch(session);
   Turn();
   const std::string reply = session->output;
-  node_->Closed(session);
+  if (reply.empty() && late != nullptr) {
+    clients_[session->id] = [late](const std::string& bytes) { *late = bytes; };
+  } else {
+    node_->Closed(session);
+  }
   return ended() ? "" : reply;
 }
 
@@ -148,7 +162,8 @@ void Pod::Dial() {
     if (links_.contains(address.id)) continue;
     Pod* const peer = world_.Resolve(*this, address).value_or(nullptr);
     if (peer == nullptr || peer == this) continue;
-    if (&peer->set_ != &set_) return world_.Fail(name() + " connects to " + peer->name());
+    if (!set_.SharesNamespace(peer->set_))
+      return world_.Fail(name() + " connects to " + peer->name());
     if (!Call(*peer, address.id)) continue;
     // The peer dials back at the source address.
     if (peer->links_.contains(config_.node_id) || !peer->Call(*this, config_.node_id)) continue;
@@ -188,13 +203,17 @@ void Pod::Unlink(Pod& peer) {
   }
 }
 
+void Pod::UnlinkAll() {
+  while (!links_.empty()) Unlink(*links_.begin()->second);
+}
+
 void Pod::SendToPeer(NodeId to, server::PeerMessage message) {
   const auto link = links_.find(to);
   if (link == links_.end() || ended()) return;
-  link->second->Input(
-      [peer = link->second, from = config_.node_id, message = std::move(message)]() mutable {
-        peer->node_->OnPeer(from, std::move(message), peer->world_.now());
-      });
+  link->second->Input([peer = link->second, from = config_.node_id, message = std::move(message),
+                       branch = node_->groups().branch()]() mutable {
+    peer->node_->OnPeer(from, std::move(message), peer->world_.now(), branch);
+  });
 }
 
 void Pod::Ask(const server::Question& question,
@@ -222,9 +241,10 @@ void Pod::Turn() {
   }
 }
 
-void Pod::Send(const std::string& command, std::function<void(const std::string&)> replied) {
-  Input([this, command, replied = std::move(replied)] {
-    server::Session* const session = node_->Open(server::PortKind::kProxy);
+void Pod::Send(const std::string& command, std::function<void(const std::string&)> replied,
+               server::PortKind port) {
+  Input([this, command, port, replied = std::move(replied)] {
+    server::Session* const session = node_->Open(port);
     clients_[session->id] = replied;
     session->input = command + "\r\n";
     session->input_at = world_.now().boot_us;

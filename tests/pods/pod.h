@@ -27,10 +27,11 @@ class Pod final : public server::MemoryProcess {
   void Tick();
   // Connects to the peers, or tries to, as server/net/peer_links.h does.
   void Dial();
-  void Unlink(Pod& peer);
+  void UnlinkAll();
   void Terminate();
   // Sends a command as a client. `replied` gets the first bytes of the reply.
-  void Send(const std::string& command, std::function<void(const std::string&)> replied);
+  void Send(const std::string& command, std::function<void(const std::string&)> replied,
+            server::PortKind port = server::PortKind::kProxy);
 
   [[nodiscard]] int ordinal() const { return ordinal_; }
   [[nodiscard]] const std::string& name() const { return config_.Self().host; }
@@ -50,8 +51,11 @@ class Pod final : public server::MemoryProcess {
  private:
   void StepStartup();
   void Turn();
+  void Unlink(Pod& peer);
   [[nodiscard]] server::Answer AnswerTo(const server::Question& question);
-  [[nodiscard]] std::string Reply(const std::vector<std::string>& argv);
+  // `late` gets a reply that takes longer than one turn. Null: that reply is lost.
+  [[nodiscard]] std::string Reply(const std::vector<std::string>& argv,
+                                  const std::shared_ptr<std::string>& late);
   // Whether `peer` accepts a link that is meant for node `wanted`.
   [[nodiscard]] bool Call(Pod& peer, NodeId wanted,
                           server::LinkKind kind = server::LinkKind::kControl);
@@ -84,6 +88,7 @@ class Pod final : public server::MemoryProcess {
   server::QuestionRound round_;
   server::RoundResult heard_;  // so far in that round
   Micros next_step_at_ = 0;
+  std::shared_ptr<std::string> late_reply_;  // to the last question of the start-up
 
   std::vector<std::function<void()>> questions_;  // asked between two turns
   std::map<NodeId, Pod*> links_;

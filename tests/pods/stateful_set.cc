@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "server/config/cluster_nodes.h"
+#include "tests/pods/release.h"
 #include "tests/pods/world.h"
 
 namespace kvorum::pods {
@@ -51,6 +52,7 @@ server::Config StatefulSet::ConfigOf(int ordinal) const {
   config.snapshot_log_bytes = 8 << 10;
   config.snapshot_log_percentage = 0;
   config.keep_log_bytes = 1 << 10;
+  if (chart_.release != nullptr) chart_.release->Configure(*this, config);
   return config;
 }
 
@@ -62,6 +64,10 @@ std::optional<Pod*> StatefulSet::Resolve(const Pod& from, int ordinal) {
   if (stale ? slot.was_absent : ordinal > replicas_ && slot.pod == nullptr) return std::nullopt;
   Pod* const pod = stale ? slot.deleted.get() : slot.pod.get();
   return pod != nullptr && from.Reaches(*pod) ? pod : nullptr;
+}
+
+bool StatefulSet::Reaches(const StatefulSet& other) const {
+  return this == &other || now_us() >= std::max(cut_off_until_, other.cut_off_until_);
 }
 
 void StatefulSet::ChangeAddress(Slot& slot, bool was_absent) {
@@ -84,6 +90,7 @@ std::vector<Pod*> StatefulSet::Pods() const {
 void StatefulSet::Started(const Pod& pod, uint64_t incarnation) {
   const std::string name = "node " + std::to_string(pod.config().node_id.value());
   world_.Trace(pod.name() + " runs as " + name + " of cluster " + disk::Hex16(pod.cluster_id()));
+  if (chart_.release != nullptr) return chart_.release->Started(pod, incarnation);
   if (expects_fork_ && pod.IsAlone()) return;
   const auto [known, is_new] =
       incarnations_.try_emplace({pod.cluster_id(), pod.config().node_id}, incarnation);
@@ -92,8 +99,7 @@ void StatefulSet::Started(const Pod& pod, uint64_t incarnation) {
 }
 
 void StatefulSet::Kill(std::unique_ptr<Pod>& pod) {
-  if (pod == nullptr) return;
-  for (Pod* const other : Pods()) pod->Unlink(*other);
+  if (pod != nullptr) pod->UnlinkAll();
   pod.reset();
 }
 
@@ -120,7 +126,7 @@ void StatefulSet::Step() {
     if (now_us() % kDialEveryUs == 0) pod->Dial();
     pod->Tick();
   }
-  if (now_us() % kWriteEveryUs == 0) Write();
+  if (now_us() % kWriteEveryUs == 0 && chart_.release == nullptr) Write();
 }
 
 // ---- the client ---------------------------------------------------------------------------------

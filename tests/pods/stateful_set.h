@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The pods of one namespace. Kubernetes starts and restarts them, leaves deleted pods running, and
-// answers DNS queries from a cache. A client writes all the time. Every run checks that
+// The pods of one StatefulSet. Kubernetes starts and restarts them, leaves deleted pods running,
+// and answers DNS queries from a cache. A client writes all the time. Every run checks that
 //
 // - only one cluster acknowledges writes, unless the run expects a fork
 // - an id belongs to one data directory.
+//
+// The StatefulSets of a release with shards leave the client and the checks to that release.
 #pragma once
 
 #include <array>
@@ -19,6 +21,8 @@
 
 namespace kvorum::pods {
 
+class Release;
+
 inline constexpr int kSeeds = 3;
 inline constexpr int kMostPods = 5;
 
@@ -28,7 +32,8 @@ struct Chart {
       true;  // false: the ordinal is the id, and a pod after the seeds joins the one before
   int seeds = kSeeds;
   bool lists_extras = true;
-  bool is_reliable = false;  // no random crashes at a start, and no stale DNS
+  bool is_reliable = false;    // no random crashes at a start, and no stale DNS
+  Release* release = nullptr;  // null: this is the only StatefulSet of its namespace
 };
 
 class StatefulSet {
@@ -57,6 +62,8 @@ class StatefulSet {
   [[nodiscard]] const std::array<Slot, kMostPods>& slots() const { return slots_; }
   Slot& At(int ordinal) { return slots_[static_cast<size_t>(ordinal - 1)]; }
   void Scale(int replicas);
+  // Until then, its pods reach only each other.
+  void CutOff(Micros until) { cut_off_until_ = until; }
   void LoseVolume(int ordinal, bool lingers = false);
   // Takes crash-consistent copies of all volumes. They must have the writes acknowledged so far.
   void CopyFrom(const StatefulSet& original);
@@ -84,12 +91,16 @@ class StatefulSet {
   [[nodiscard]] server::Config ConfigOf(int ordinal) const;
   // As World::Resolve.
   [[nodiscard]] std::optional<Pod*> Resolve(const Pod& from, int ordinal);
+  [[nodiscard]] bool Reaches(const StatefulSet& other) const;
+  [[nodiscard]] bool SharesNamespace(const StatefulSet& other) const {
+    return this == &other || (chart_.release != nullptr && chart_.release == other.chart_.release);
+  }
   void Started(const Pod& pod, uint64_t incarnation);
 
  private:
   [[nodiscard]] Micros now_us() const;
   void Supervise(int ordinal);
-  void Kill(std::unique_ptr<Pod>& pod);
+  static void Kill(std::unique_ptr<Pod>& pod);
   void ChangeAddress(Slot& slot, bool was_absent);
   void Write();
 
@@ -98,6 +109,7 @@ class StatefulSet {
   std::string name_;
   Chart chart_;
   int replicas_ = 0;
+  Micros cut_off_until_ = 0;
   std::array<Slot, kMostPods> slots_;
   std::map<std::pair<uint64_t, NodeId>, uint64_t> incarnations_;  // by cluster and id
   uint64_t serving_cluster_ = 0;

@@ -32,6 +32,7 @@ void World::RunFor(Micros length) {
   for (const Micros until = now_us_ + length; now_us_ < until && failure_.empty();) {
     now_us_ += kTickUs;
     for (StatefulSet& set : sets_) set.Step();
+    if (step_) step_();
   }
 }
 

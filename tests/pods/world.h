@@ -30,8 +30,10 @@ class World {
   // The first one, or "".
   [[nodiscard]] const std::string& failure() const { return failure_; }
 
-  // A new namespace, with no replicas yet. All namespaces have the same cluster secret.
+  // A new StatefulSet, with no replicas yet. All have the same cluster secret.
   StatefulSet& Install(const Chart& chart);
+  // Runs after the pods, in each tick.
+  void EachTick(std::function<void()> step) { step_ = std::move(step); }
   void Delete(const StatefulSet& set);
   // Nothing: the name does not resolve. Null: nobody answers there.
   [[nodiscard]] std::optional<Pod*> Resolve(const Pod& from, const server::NodeAddress& address);
@@ -52,11 +54,13 @@ class World {
   std::string failure_;
   int installed_ = 0;
   std::list<StatefulSet> sets_;
+  std::function<void()> step_;
 };
 
 // The kinds of runs.
 void RunFaults(World& world);
 void RunOperations(World& world);
 void RunCrashPoints(World& world);
+void RunShards(World& world);
 
 }  // namespace kvorum::pods
