@@ -5,7 +5,7 @@ kvorum_library(tool COLD
           routed_client.cc cluster_client.cc skip_list.cc source_check.cc spool.cc state.cc status.cc
           command_table.cc verify.cc cluster_job.cc data_directory.cc init.cc member.cc new_nodes.cc node_files.cc
           reload_secrets.cc restore_layout.cc split.cc survey.cc undo_data.cc undo_flush.cc upgrade.cc
-          archived_cluster.cc call.cc moment.cc migration_ends.cc rebalance.cc rebalance_plan.cc
+          archived_cluster.cc call.cc moment.cc migration_ends.cc rebalance.cc rebalance_plan.cc scale.cc
           first_state.cc inspection.cc ip_addresses.cc saved_cluster.cc slot_merge.cc snapshot_head.cc
           address_files.cc haproxy_file.cc certs.cc node_settings.cc node_template.cc
   LINK kvorum_archive kvorum_net)

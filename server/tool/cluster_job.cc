@@ -2,6 +2,7 @@
 #include "server/tool/cluster_job.h"
 
 #include <algorithm>
+#include <array>
 #include <iostream>
 #include <thread>
 
@@ -25,6 +26,12 @@ bool IsAt(const NodeStatus& node, const NodeAddress& wanted) {
   return is(node.address, wanted.port) || is(node.peer_address, wanted.peer_port);
 }
 
+bool IsLoginError(const Status& status) {
+  return std::ranges::any_of(std::array{"WRONGPASS", "NOAUTH", "NOPERM"}, [&](const char* code) {
+    return status.message().find(code) != std::string::npos;
+  });
+}
+
 }  // namespace
 
 // Leaders first: they know their members best, and the given node may be the one that is removed.
@@ -39,7 +46,7 @@ Status ClusterJob::Look() {
   return Status::Ok();
 }
 
-Status ClusterJob::Begin() {
+Status ClusterJob::Begin(bool awaits_start) {
   constexpr std::chrono::seconds kElectionTime{10};
   if (arguments_.Has("--timeout")) {
     const uint64_t seconds = resp::ParseUnsigned(arguments_.Option("--timeout")).value_or(0);
@@ -47,7 +54,8 @@ Status ClusterJob::Begin() {
       return Refusal("--timeout takes a positive number of seconds");
     deadline_ = JobClock::now() + std::chrono::seconds(seconds);
   }
-  if (Status status = Look(); !status.ok()) return status;
+  if (Status status = Look(); !status.ok() && (!awaits_start || IsLoginError(status)))
+    return status;
   return Await([this, until = JobClock::now() + kElectionTime] {
     const auto leaderless = std::ranges::find(shards_, nullptr, &ShardStatus::Leader);
     return leaderless == shards_.end() || JobClock::now() > until

@@ -24,8 +24,9 @@ class ClusterJob {
   explicit ClusterJob(const ToolArguments& arguments)
       : arguments_(arguments), cluster_(Credentials::From(arguments), arguments.words[0]) {}
 
-  // Takes the first look at the cluster. Waits for an election that is under way.
-  Status Begin();
+  // Takes the first look at the cluster. Waits for an election that is under way, and with
+  // `awaits_start` for any node to answer.
+  Status Begin(bool awaits_start = false);
   // Looks at the cluster and runs `step`, until that no longer returns NotYet, or until --timeout.
   // It invalidates all references into shards().
   Status Await(const std::function<Status()>& step);

@@ -160,6 +160,18 @@ plan, and asks for confirmation. A learner's id can stand for a host.
     --files DIR        the directory of init, to take retired nodes out of its files
     --timeout SECONDS  give up then; a later run goes on
 )"},
+    {.command = "scale",
+     .forms = {{{ScaleShards, kCluster, 2, "--force --timeout= "}}},
+     .summary = "Change the number of shards of a cluster with node-id auto.",
+     .synopsis = "       kvorum-tool scale <number of shards> [--force] [--timeout SECONDS]\n",
+     .details = R"(Drains and retires the shards with higher numbers, or splits off the nodes that
+wait with the next shard-number. Then it gives each shard as many slots.
+Before the first split of a cluster with keys, it waits until each voter has run for
+ten minutes, and stops if a request of that time would break.
+    --force            do not wait for that, and go on although requests would break,
+                       a shard may evict keys, or the shards differ
+    --timeout SECONDS  give up then; a later run goes on
+)"},
     {.command = "upgrade",
      .forms = {{{HoldUpgrade, kCluster, 1, "--yes --timeout= ", "hold"},
                 {FinalizeUpgrade, kCluster, 1, "--yes --timeout= ", "finalize"}}},

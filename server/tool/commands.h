@@ -30,6 +30,7 @@ Status AddMember(const ToolArguments& arguments);      // member add HOST
 Status ReplaceMember(const ToolArguments& arguments);  // member replace ID HOST
 Status RemoveMember(const ToolArguments& arguments);   // member remove ID
 Status SplitShard(const ToolArguments& arguments);     // split HOST...
+Status ScaleShards(const ToolArguments& arguments);    // scale NUMBER
 Status Rebalance(const ToolArguments& arguments);
 Status HoldUpgrade(const ToolArguments& arguments);
 Status FinalizeUpgrade(const ToolArguments& arguments);

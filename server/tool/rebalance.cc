@@ -2,13 +2,14 @@
 //
 // kvorum-tool rebalance: evens out the shards, or drains and retires one. It runs one migration at
 // a time, so a run that is interrupted leaves at most that one, which ends by itself.
+#include "server/tool/rebalance.h"
+
 #include <algorithm>
 #include <iostream>
 
 #include "resp/format.h"
 #include "server/config/first_groups.h"
 #include "server/tool/address_files.h"
-#include "server/tool/cluster_job.h"
 #include "server/tool/commands.h"
 #include "server/tool/rebalance_plan.h"
 #include "server/tool/source_check.h"
@@ -33,16 +34,12 @@ SlotSet OwnSlotsOf(const NodeStatus& leader) {
 
 class Rebalancing {
  public:
-  explicit Rebalancing(const ToolArguments& arguments) : arguments_(arguments), job_(arguments) {}
+  Rebalancing(ClusterJob& job, const ToolArguments& arguments, bool is_unattended)
+      : arguments_(arguments), job_(job), is_unattended_(is_unattended) {}
 
   Status Run() {
     const std::string by = arguments_.Option("--by", "bytes");
-    if (by != "bytes" && by != "keys" && by != "slots")
-      return Refusal("--by takes bytes, keys or slots");
-    if (arguments_.Has("--retire") && !arguments_.Has("--drain"))
-      return Refusal("--retire needs --drain SHARD");
-    Status status = job_.Begin();
-    if (status.ok()) status = FindDrained();
+    Status status = FindDrained();
     if (status.ok()) status = job_.Await([this] { return Measure(); });
     if (status.ok() && arguments_.Has("--retire") && !arguments_.Has("--dry-run"))
       status = job_.DemandPermission(job_.shards().front(), "RETIRE");
@@ -51,6 +48,7 @@ class Rebalancing {
     if (!status.ok() || arguments_.Has("--dry-run")) return status;
     if (status = MoveAll(); !status.ok()) return status;
     if (arguments_.Has("--retire")) return Retire();
+    if (is_unattended_) return Status::Ok();
     std::cout << (drained_.empty()
                       ? "Done.\n"
                       : "Done. Shard " + drained_ + " has no slots; --retire removes it.\n");
@@ -209,6 +207,21 @@ class Rebalancing {
     return Status::Ok();
   }
 
+  // Clients may have filled the target since the plan was made.
+  Status CheckRoomFor(const SlotMove& move) {
+    const Result<ShardStatus> target = job_.FindShard(ids_[move.to]);
+    const NodeStatus* const leader = target.ok() ? target.value().Leader() : nullptr;
+    if (leader == nullptr) return NotYet("a leader of shard " + ids_[move.to]);
+    const uint64_t most = resp::ParseUnsigned(leader->Info("maxmemory")).value_or(0);
+    const uint64_t gained = WeightOf(bytes_, SlotSet::Of(move.range));
+    const uint64_t needed = resp::ParseUnsigned(leader->Info("used_memory")).value_or(0) + gained;
+    if (most == 0 || gained == 0 || needed <= most) return Status::Ok();
+    return Refusal(target.value().Name() + " would need " + std::to_string(needed) +
+                   " bytes with the slots " + move.range.Text() + ", and its maxmemory is " +
+                   std::to_string(most) +
+                   ". Raise that, or add --force to let its policy evict keys");
+  }
+
   Status MoveAll() {
     std::vector<SlotMove> jobs;
     for (const SlotMove& move : moves_) {
@@ -217,7 +230,11 @@ class Rebalancing {
     }
     for (size_t done = 0; const SlotMove& job : jobs) {
       newest_job_.reset();
-      if (Status status = job_.Await([&] { return Advance(job); }); !status.ok()) return status;
+      Status status = is_unattended_ && !arguments_.Has("--force")
+                          ? job_.Await([&] { return CheckRoomFor(job); })
+                          : Status::Ok();
+      if (status.ok()) status = job_.Await([&] { return Advance(job); });
+      if (!status.ok()) return status;
       std::cout << ++done << " of " << jobs.size() << ": moved slots " << job.range.Text()
                 << " to shard " << ids_[job.to] << std::endl;
     }
@@ -282,7 +299,8 @@ class Rebalancing {
   }
 
   const ToolArguments& arguments_;
-  ClusterJob job_;
+  ClusterJob& job_;
+  bool is_unattended_;
   std::string drained_;  // an id
   std::vector<std::string> ids_;
   std::vector<SlotSet> slots_;
@@ -294,6 +312,22 @@ class Rebalancing {
 
 }  // namespace
 
-Status Rebalance(const ToolArguments& arguments) { return Rebalancing(arguments).Run(); }
+Status Rebalance(const ToolArguments& arguments) {
+  const std::string by = arguments.Option("--by", "bytes");
+  if (by != "bytes" && by != "keys" && by != "slots")
+    return Refusal("--by takes bytes, keys or slots");
+  if (arguments.Has("--retire") && !arguments.Has("--drain"))
+    return Refusal("--retire needs --drain SHARD");
+  ClusterJob job(arguments);
+  const Status status = job.Begin();
+  return status.ok() ? Rebalancing(job, arguments, /*is_unattended=*/false).Run() : status;
+}
+
+Status RebalanceUnattended(ClusterJob& job, const std::string& retiring) {
+  ToolArguments arguments = job.arguments();
+  arguments.options["--by"] = "slots";
+  if (!retiring.empty()) arguments.options.insert({{"--drain", retiring}, {"--retire", ""}});
+  return Rebalancing(job, arguments, /*is_unattended=*/true).Run();
+}
 
 }  // namespace kvorum::server

@@ -184,6 +184,18 @@ void PrintSafety(const ShardStatus& shard, const std::string& name) {
   }
 }
 
+void PrintRetiredNodes(const std::vector<ShardStatus>& shards) {
+  const auto leader = shards.empty() ? nullptr : shards.front().Leader();
+  if (leader == nullptr || !leader->raft.contains("retired_nodes")) return;
+  const std::string& nodes = leader->raft.at("retired_nodes");
+  if (nodes == "none") return;
+  std::cerr << "these nodes of a retired shard still run: " << nodes << "\n  Stop them"
+            << (leader->Number("shard_number") == 0
+                    ? ".\n"
+                    : ", and delete their data. On Kubernetes, delete their StatefulSet and then "
+                      "their claims: see docs/operate/kubernetes.md, Add or remove shards\n");
+}
+
 JsonObject& AddOrNull(JsonObject& object, std::string_view name, const std::string& text) {
   return text.empty() ? object.Json(name, "null") : object.Text(name, text);
 }
@@ -263,6 +275,7 @@ Status ShowStatus(const ToolArguments& arguments) {
     if (!unowned.empty()) std::cout << "slots " << unowned.Text() << ": no shard owns them\n";
     for (const ShardStatus& shard : shards.value())
       PrintSafety(shard, shards.value().size() == 1 ? "the cluster" : shard.Name());
+    PrintRetiredNodes(shards.value());
     std::cerr << differences.Text();
     if (arguments.Has("--files"))
       WarnOfBalancer(arguments.Option("--files"), cluster, shards.value());

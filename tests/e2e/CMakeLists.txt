@@ -41,7 +41,7 @@ kvorum_e2e(audit_test ALONE WITH ${SERVER})
 # These write so much that the syncs of other nodes would take long enough for an election.
 kvorum_e2e(large_string_test limits_test ALONE WITH ${SERVER})
 set_tests_properties(limits_test PROPERTIES TIMEOUT 600)
-kvorum_e2e(founding_test restore_test status_tool_test WITH ${SERVER} $<TARGET_FILE:kvorum-tool>)
+kvorum_e2e(founding_test restore_test scale_test status_tool_test WITH ${SERVER} $<TARGET_FILE:kvorum-tool>)
 kvorum_e2e(tls_cluster_test tls_test WITH ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 kvorum_e2e(deploy_test recipes_test WITH ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${PROJECT_SOURCE_DIR})
 kvorum_e2e(compose_test kubernetes_test WITH ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${PROJECT_SOURCE_DIR})
