@@ -15,7 +15,7 @@ An entry of mutants.txt:
     after <text>          optional: OLD is the first match behind this text, which is unique
     scenario <number>     optional: this scenario must find the mutant, instead of the swarm;
                           "twins": kvorum-twins (tests/twins) must find it; "groups": kvorum-sim --groups;
-                          "migrations": kvorum-sim --migrations
+                          "migrations": kvorum-sim --migrations; "pods": kvorum-pods shards
     test <program> <filter>
                           optional, in place of a scenario: the tests of this GoogleTest program that
                           match the filter must find the mutant
@@ -134,8 +134,8 @@ def check_complete(mutant):
         raise Broken(f"{mutant.id}: ids are kebab-case")
     if mutant.kind not in ("expression", "statement"):
         raise Broken(f"{mutant.id}: kind is expression or statement")
-    if mutant.scenario not in (None, "twins", "groups", "migrations") and not mutant.scenario.isdigit():
-        raise Broken(f"{mutant.id}: scenarios have numbers, or are twins, groups or migrations")
+    if mutant.scenario not in (None, "twins", "groups", "migrations", "pods") and not mutant.scenario.isdigit():
+        raise Broken(f"{mutant.id}: scenarios have numbers, or are twins, groups, migrations or pods")
     if mutant.test is not None and (mutant.scenario is not None or len(mutant.test.split()) != 2):
         raise Broken(f"{mutant.id}: a test is a program and a filter, and replaces the scenario")
     if not mutant.file or not mutant.bug or not mutant.old.strip():

@@ -4,8 +4,8 @@
 
 Runs the simulator of a tree with mutants: once without a mutant, which must pass, and once with
 each, which must fail. A mutant with a scenario is tested by that scenario alone, with
-SCENARIO_SEEDS seeds, and a mutant with a test by that test alone. kvorum-twins and the programs of
-those tests must be in the simulator's folder. Prints a table.
+SCENARIO_SEEDS seeds, and a mutant with a test by that test alone. kvorum-twins, kvorum-pods and the
+programs of those tests must be in the simulator's folder. Prints a table.
 Exit code 1: a mutant was not found, or the run without a mutant failed.
 """
 import argparse
@@ -22,6 +22,7 @@ SCENARIO_SEEDS = 50
 TWINS_SEEDS = 200
 FIRST_SEEDS = 3
 GROUPS_SEEDS = 900
+PODS_SEEDS = 200
 
 
 class Finding:
@@ -40,6 +41,9 @@ def judge(code, stderr, stdout=""):
     scripted = re.search(r"^  seed (\d+): (.*)$", stdout, re.MULTILINE)
     if scripted:
         stderr += f"seed {scripted.group(1)} failed: {scripted.group(2)}\n"
+    pods = re.search(r"^kvorum-pods \w+ (\d+) 1 fails: (.*)$", stdout, re.MULTILINE)
+    if pods:
+        return Finding(pods.group(1), pods.group(2))
     failed = re.search(r"^seed (\d+) failed:? ?(.*)$", stderr, re.MULTILINE)
     checks = re.findall(r"^.*(check failed.*)$", stderr, re.MULTILINE)
     if failed:
@@ -62,6 +66,9 @@ def simulate(simulator, mutant, seeds, scenario=None, few=False):
     if scenario == "twins":
         command = [os.path.join(os.path.dirname(simulator), "kvorum-twins"), "--seeds",
                    str(FIRST_SEEDS if few else TWINS_SEEDS)]
+    if scenario == "pods":
+        command = [os.path.join(os.path.dirname(simulator), "kvorum-pods"), "shards", "1",
+                   str(FIRST_SEEDS if few else PODS_SEEDS)]
     return execute(command, mutant)
 
 
