@@ -14,10 +14,12 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: kvorum
+  labels: {app: kvorum}
 spec:
   maxUnavailable: 1
   selector:
     matchLabels: {app: kvorum}
+    matchExpressions: [{key: kvorum-shard, operator: DoesNotExist}]
 ---
 apiVersion: v1
 kind: Service
@@ -84,6 +86,7 @@ spec:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
                 matchLabels: {app: kvorum}
+                matchExpressions: [{key: kvorum-shard, operator: DoesNotExist}]
       topologySpreadConstraints:
         # A requirement would leave the pods pending on machines without a zone label.
         - maxSkew: 1
@@ -91,6 +94,7 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels: {app: kvorum}
+            matchExpressions: [{key: kvorum-shard, operator: DoesNotExist}]
       containers:
         - name: kvorum
           image: "kvorum:0.8.0"
@@ -118,6 +122,9 @@ spec:
               value: >-
                 kvorum-4.kvorum-nodes.$(POD_NAMESPACE).svc.cluster.local.:6379@16379
                 kvorum-5.kvorum-nodes.$(POD_NAMESPACE).svc.cluster.local.:6379@16379
+                kvorum-s2-1.kvorum-nodes.$(POD_NAMESPACE).svc.cluster.local.:6379@16379
+                kvorum-s2-2.kvorum-nodes.$(POD_NAMESPACE).svc.cluster.local.:6379@16379
+                kvorum-s2-3.kvorum-nodes.$(POD_NAMESPACE).svc.cluster.local.:6379@16379
             - {name: KVORUM_CLUSTER_FORGET_AFTER, value: "300"}
             - name: KVORUM_CLUSTER_SECRET
               valueFrom: {secretKeyRef: {name: "kvorum", key: cluster-secret}}

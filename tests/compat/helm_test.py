@@ -9,6 +9,7 @@ import base64
 import contextlib
 import random
 import re
+import shlex
 import shutil
 import signal
 import ssl
@@ -34,6 +35,7 @@ BIN = None
 CHART = ROOT / "deploy/helm/kvorum"
 MANIFEST = ROOT / "deploy/kubernetes/kvorum.yaml"
 RELEASED = "8d9bd93"
+WITHOUT_SHARDS = "c117069"  # the last release whose chart has one shard
 PROXY_PORT = 6479
 PATIENCE_S = 240
 
@@ -52,7 +54,8 @@ class Rendering(unittest.TestCase):
         self.assertEqual(MANIFEST.read_text(), output_of(ROOT / "scripts/manifest"))
 
     def test_wrong_values_are_refused(self):
-        for values in ("replicas=4", "replica=3", "backup.enabled=true", "podLabels.a=1", "tls=null"):
+        for values in ("replicas=4", "replica=3", "backup.enabled=true", "podLabels.a=1", "tls=null", "shards=0",
+                       "shards=33", "shards=2,replicas=1", "shards=2,tls.existingSecret=tls,tls.caKey="):
             with self.subTest(values), self.assertRaises(subprocess.CalledProcessError):
                 output_of("helm", "template", CHART, "--set", values)
 
@@ -76,6 +79,11 @@ class Rendering(unittest.TestCase):
                          r"KVORUM_AUDIT_FILE, value: stderr}\s+- {name: KVORUM_AUDIT_LEVEL, value: write}")
         self.assertRaises(subprocess.CalledProcessError, output_of, "helm", "template", CHART, "--set=auditLevel=on")
 
+    def test_shards_change_nothing_in_the_first_statefulset(self):
+        render = ("helm", "template", CHART, "--show-only=templates/statefulset.yaml")
+        self.assertTrue(output_of(*render, "--set=shards=32").startswith(output_of(*render).rstrip()))
+        self.assertNotIn("kind: Job", output_of("helm", "template", CHART))
+
     def test_alerts_see_only_their_release(self):
         rendered = output_of("helm", "template", "cache", CHART, "-n", "shop", "--set", "prometheusRule.enabled=true",
                              "--show-only", "templates/monitoring.yaml")
@@ -89,7 +97,7 @@ class Rendering(unittest.TestCase):
 
 
 class Writer(threading.Thread):
-    """Adds numbers to a set, through any ready pod, as through the Service."""
+    """Adds numbers to the test's sets, through any ready pod, as through the Service."""
 
     def __init__(self, test):
         super().__init__(daemon=True)
@@ -105,7 +113,7 @@ class Writer(threading.Thread):
             number += 1
             try:
                 with self.test.connect() as client:
-                    client("SADD", "written", number)
+                    client("SADD", random.choice(self.test.sets), number)
             except (OSError, ReplyError, IndexError):
                 self.errors += 1
                 continue
@@ -131,7 +139,8 @@ class Lifecycle(unittest.TestCase):
         self.namespace = f"test-{random.getrandbits(32):x}"
         self.kubectl("create", "namespace", self.namespace)
         self.kubectl("label", "namespace", self.namespace, "pod-security.kubernetes.io/enforce=restricted")
-        self.addCleanup(self.kubectl, "delete", "statefulset", "kvorum", "--ignore-not-found")
+        self.addCleanup(self.kubectl, "delete", "statefulset,job", "--all")
+        self.sets = ["written"]
         self.tls = self.password = self.writer = None
 
     def kubectl(self, *words, text=None):
@@ -143,6 +152,17 @@ class Lifecycle(unittest.TestCase):
 
     def pods(self):
         return self.runner.of(self.namespace)
+
+    def use_tls(self):
+        """Creates the Secret `tls`."""
+        authority = Authority(self.enterContext(tempfile.TemporaryDirectory()))
+        domain = f"kvorum-nodes.{self.namespace}.svc.cluster.local"
+        pair = authority.issue("kvorum", f"DNS:{domain},DNS:*.{domain}")
+        self.kubectl("create", "secret", "generic", "tls", f"--from-file=tls.crt={pair.cert}",
+                     f"--from-file=tls.key={pair.key}", f"--from-file=ca.crt={authority.cert}")
+        self.tls = ssl.create_default_context(cafile=authority.cert)
+        self.tls.check_hostname = False
+        self.tls.load_cert_chain(*pair)
 
     def connect(self, pod=None):
         pod = pod or random.choice([pod for pod in self.pods().values() if pod.ready])
@@ -159,16 +179,17 @@ class Lifecycle(unittest.TestCase):
         rows = (dict(zip(row[::2], row[1::2], strict=True)) for row in self.ask("RAFT", "NODES"))
         return {row[b"id"]: row[b"membership"].decode() for row in rows}
 
-    def wait_for(self, condition, what):
+    def wait_for(self, condition, what, patience=PATIENCE_S):
         def check():
             if self.runner.failure:
                 raise AssertionError("a pod could not be run") from self.runner.failure
             return condition()
         try:
-            return wait_until(check, what, PATIENCE_S, 0.5)
+            return wait_until(check, what, patience, 0.5)
         except (TimeoutError, AssertionError):
             for name, pod in self.pods().items():
                 print(f"---- {name}: {pod.probe()[1]}\n{(pod.folder / 'log').read_text()[-3000:]}", file=sys.stderr)
+            print(f"---- the Job\n{self.job_log()}", file=sys.stderr)
             raise
 
     def settle(self, voters, learners=0):
@@ -178,10 +199,16 @@ class Lifecycle(unittest.TestCase):
             return (status.get("observedGeneration") == found["metadata"]["generation"]
                     and status.get("updatedReplicas") == len(pods) == voters and all(pod.ready for pod in pods))
         self.wait_for(rolled_out, f"{voters} ready pods")
-        self.password = self.password or base64.b64decode(
-            self.kubectl("get", "secret", "kvorum", "-o", "jsonpath={.data.password}"))
+        self.read_password()
         wanted = ["learner"] * learners + ["voter"] * voters
         self.wait_for(lambda: sorted(self.members().values()) == wanted, f"the members {wanted}")
+        self.start_writer()
+
+    def read_password(self):
+        self.password = self.password or base64.b64decode(
+            self.kubectl("get", "secret", "kvorum", "-o", "jsonpath={.data.password}"))
+
+    def start_writer(self):
         if not self.writer:
             self.writer = Writer(self)
             self.writer.start()
@@ -207,7 +234,8 @@ class Lifecycle(unittest.TestCase):
         self.assertGreater(len(self.writer.acknowledged), 100)
         for pod in self.pods().values():
             with self.connect(pod) as client:
-                self.assertEqual(self.writer.acknowledged - set(client("SMEMBERS", "written")), set())
+                found = {number for name in self.sets for number in client("SMEMBERS", name)}
+            self.assertEqual(self.writer.acknowledged - found, set())
         print(f"{len(self.writer.acknowledged)} writes, {self.writer.errors} errors, longest pause "
               f"{self.writer.longest_pause:.1f} s", file=sys.stderr)
 
@@ -266,15 +294,8 @@ class Lifecycle(unittest.TestCase):
         self.check_writes()
 
     def test_one_node_with_tls_and_backups_grows_to_three(self):
-        authority = Authority(self.folder)
-        domain = f"kvorum-nodes.{self.namespace}.svc.cluster.local"
-        pair = authority.issue("kvorum", f"DNS:{domain},DNS:*.{domain}")
-        self.kubectl("create", "secret", "generic", "tls", f"--from-file=tls.crt={pair.cert}",
-                     f"--from-file=tls.key={pair.key}", f"--from-file=ca.crt={authority.cert}")
+        self.use_tls()
         self.create_backup_claim()
-        self.tls = ssl.create_default_context(cafile=authority.cert)
-        self.tls.check_hostname = False
-        self.tls.load_cert_chain(*pair)
         self.helm("replicas=1", "tls.existingSecret=tls", "tls.authClients=true", "backup.enabled=true",
                   "backup.existingClaim=backups", "backup.keep=1")
         self.settle(1)
@@ -363,6 +384,148 @@ class Lifecycle(unittest.TestCase):
         self.settle(3)
         self.assertEqual(set(self.members()), {1, 2, 3})
         self.lose_volume(2)
+        self.check_writes()
+
+    # ---- several shards -------------------------------------------------------------------------
+
+    def job_log(self):
+        pods = self.runner.of_job(self.namespace, "kvorum-scale")
+        return (pods[-1].folder / "log").read_text() if pods else ""
+
+    def shards(self):
+        """The rows of RAFT SHARDS, by the name of the StatefulSet."""
+        rows = (dict(zip(row[::2], row[1::2], strict=True)) for row in self.ask("RAFT", "SHARDS"))
+        return {re.match(r"(.*?)-\d\.", row[b"address"].decode())[1]: row for row in rows}
+
+    def settle_shards(self, count, patience=PATIENCE_S):
+        """Waits until the Job, if there is one, is complete, and so many shards have slots and ready pods."""
+        names = ["kvorum", *(f"kvorum-s{number}" for number in range(2, count + 1))]
+
+        def is_complete():
+            jobs = self.plane.request("GET", f"/apis/batch/v1/namespaces/{self.namespace}/jobs")["items"]
+            ends = [{one["type"] for one in job["status"].get("conditions", [])} for job in jobs]
+            self.assertFalse(any("Failed" in end for end in ends), "a Job has failed")
+            return all("Complete" in end for end in ends)
+        self.wait_for(is_complete, "the end of the Job", patience)
+        wanted = {f"{name}-{ordinal}" for name in names for ordinal in (1, 2, 3)}
+        self.wait_for(lambda: {name for name, pod in self.pods().items() if pod.ready} == wanted, "the ready pods")
+        self.read_password()
+        self.assertEqual(sorted(name for name, row in self.shards().items() if row[b"slots"]), names)
+        self.start_writer()
+
+    def follow(self, page, heading, folder, edit=lambda line: line):
+        """Runs a section of the manual. There is no kubelet, so the runner stands in for `kubectl exec`."""
+        for line in map(edit, recipe(page, heading)):
+            if found := re.fullmatch(r"kubectl exec (\S+) -- (.*)", line):
+                self.assertEqual(self.pods()[found[1]].execute(shlex.split(found[2])).wait(60), 0, line)
+            else:
+                self.plane.shell(self.namespace, line, folder)
+
+    def back_up(self):
+        name = f"backup-{random.getrandbits(32):x}"
+        self.kubectl("create", "job", name, "--from=cronjob/kvorum-backup")
+        self.kubectl("wait", f"job/{name}", "--for=condition=Complete", "--timeout=120s")
+        return max(self.runner.volume(self.namespace, "backups").iterdir())
+
+    def test_a_release_without_shards_grows_to_three_and_shrinks_to_two(self):
+        folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        shutil.copy(released_program(WITHOUT_SHARDS, "kvorum-server", folder),
+                    self.runner.add_image("kvorum:0.7.0") / "kvorum-server")
+        subprocess.run(f"git -C {ROOT} archive {WITHOUT_SHARDS} deploy/helm | tar -x -C {folder}", shell=True, check=True)
+        self.use_tls()
+        self.sets = [f"written:{number}" for number in range(64)]
+        # At this rate, each migration takes some seconds.
+        self.plane.run("helm", self.namespace, "install", "kvorum", folder / "deploy/helm/kvorum",
+                       "--set=tls.existingSecret=tls,tls.authClients=true,networkPolicy.enabled=true",
+                       "--set-literal=config=snapshot-rate 1mb\n")
+        self.settle(3)
+        with self.connect() as client:
+            client.pipeline([("SET", f"ballast:{number}", random.randbytes(10_000)) for number in range(3_000)])
+        self.helm()
+        self.settle(3)
+        first = self.pods()
+
+        self.helm("shards=3")
+        self.wait_for(lambda: "to watch its clients' requests" in self.job_log(), "the Job's pause")
+        self.wait_for(lambda: "waiting for slots" in self.job_log(), "a migration", 900)
+        self.kubectl("delete", "pod", "-l", "app=kvorum-scale")
+        self.settle_shards(3)
+        self.assertLessEqual(first.items(), self.pods().items(), "scaling restarts nothing")
+
+        self.helm("shards=2")
+        self.wait_for(lambda: re.search("Draining.*waiting for slots", self.job_log(), re.S), "the drain")
+        self.plane.run("helm", self.namespace, "rollback", "kvorum")
+        self.settle_shards(3)
+
+        self.helm("shards=2")
+        self.settle_shards(2)
+        self.assertIn("kvorum-shard in (3)", self.plane.run("helm", self.namespace, "get", "notes", "kvorum"))
+        options = "--tls --cacert /etc/kvorum-tls/ca.crt --tls-verify ca --cert /etc/kvorum-tls/tls.crt"
+        self.follow("operate/kubernetes.md", "Clean up after a shrink", folder,
+                    lambda line: line.replace(" status ", f" status {options} --key /etc/kvorum-tls/tls.key "))
+        self.assertEqual(len(self.kubectl("get", "pvc", "-o", "name").split()), 6)
+        self.assertEqual(self.ask("DBSIZE"), 3_000 + len(self.sets))
+        self.check_writes()
+
+    def test_a_new_release_with_shards_heals_and_is_restored(self):
+        self.runner.images[f"registry.example/kvorum:{VERSION}"] = self.runner.images[f"kvorum:{VERSION}"]
+        folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (folder / "deploy").symlink_to(ROOT / "deploy")
+        self.sets = [f"written:{number}" for number in range(64)]
+        self.create_backup_claim()
+        backups = ("backup.enabled=true", "backup.existingClaim=backups", "backup.keep=1")
+        self.helm("shards=2", *backups)
+        self.settle_shards(2)
+        self.follow("operate/kubernetes.md", "Add or remove shards", folder)
+        self.settle_shards(3)
+        before = self.pods()["kvorum-s2-2"]
+        self.kubectl("delete", "pvc", "data-kvorum-s2-2", "--wait=false")
+        self.kubectl("delete", "pod", "kvorum-s2-2", "--force", "--grace-period=0")
+        self.wait_for(lambda: self.pods().get("kvorum-s2-2", before) is not before, "another pod")
+        self.settle_shards(3)
+
+        # Somebody forgets --reuse-values.
+        self.assertIn("set `shards` again", self.plane.run("helm", self.namespace, "upgrade", "kvorum", CHART,
+                                                           f"--set={','.join(backups)}"))
+        self.settle_shards(3)
+        self.check_writes()
+        old = self.runner.volume(self.namespace, "backups") / "kvorum.20200101T000000Z.snap"
+        old.touch()
+        backup = self.back_up()
+        self.assertEqual((backup.suffix, list(backup.parent.iterdir())), (".shards", [backup]))
+        self.helm("shards=3")
+        self.settle_shards(3)
+
+        shards = self.shards()
+        cluster_id = re.search(r"cluster-id (\d+)", (backup / "manifest").read_text())[1]
+
+        def restore(number, node_id, with_slots, lines):
+            name = "kvorum" if number == 1 else f"kvorum-s{number}"
+            words = ["kvorum-tool", "restore", f"/old/{backup.name}", "/data", str(node_id), "--members", str(node_id),
+                     "--cluster-id", cluster_id, "--shard", shards[name][b"group"].decode()]
+            words += ["--slots", shards[name][b"slots"].decode().replace(" ", ",")] * with_slots
+            text = re.sub(r"command: .*", f"command: {words}", code_block("recover/kubernetes.md", "yaml"))
+            text = text.replace("data-kvorum-3", "backups").replace("data-kvorum-1", f"data-{name}-1")
+            labels = "app: kvorum" + f', kvorum-shard: "{number}"' * (number > 1)
+            (folder / "restore.yaml").write_text(text.replace("-1}", f"-1, labels: {{{labels}}}}}", 1))
+            selector = f"kvorum-shard={number}" if number > 1 else "'!kvorum-shard'"
+            for line in recipe("recover/kubernetes.md", "A lost shard")[lines]:
+                self.plane.shell(self.namespace, line.replace("kvorum-s2", name).replace("kvorum-shard=2", selector),
+                                 folder)
+
+        stopping, starting = slice(3), slice(3, None)
+        restore(2, 10_002, True, stopping)
+        self.kubectl("create", "job", "partial", "--from=cronjob/kvorum-backup")
+        self.wait_for(lambda: self.kubectl("get", "job/partial", "-o", "jsonpath={.status.failed}"), "a failed backup")
+        self.kubectl("delete", "job/partial")
+        self.assertEqual([path for path in backup.parent.iterdir() if ".draft" not in path.name], [backup])
+        restore(2, 10_002, True, starting)
+        self.settle_shards(3)
+        self.check_writes()
+        for lines in stopping, starting:
+            for number in 1, 2, 3:
+                restore(number, 30_000 + number, False, lines)
+        self.settle_shards(3)
         self.check_writes()
 
 

@@ -13,6 +13,7 @@ import subprocess
 import sys
 import tempfile
 import textwrap
+import time
 import unittest
 from pathlib import Path
 
@@ -68,9 +69,9 @@ class LocalRepository(unittest.TestCase):
         done = self.run_script("\n".join(recipe("operate/back-up.md", "Get a backup back from restic")))
         self.assertEqual((done.returncode, done.stdout.count(": 1 keys at index")), (0, 4), done.stdout + done.stderr)
 
-    @unittest.skipUnless(shutil.which("helm"), "helm is not installed")
-    def test_the_job_of_the_chart(self):
-        self.start(shards=1)
+    def run_the_job_of_the_chart(self, shards):
+        """The chart does not know the number of shards."""
+        self.start(shards)
         rendered = subprocess.check_output(
             ["helm", "template", ROOT / "deploy/helm/kvorum", "--show-only", "templates/backup.yaml",
              "--set=backup.enabled=true,backup.existingClaim=claim,backup.restic.existingSecret=restic"], text=True)
@@ -79,9 +80,21 @@ class LocalRepository(unittest.TestCase):
         job = "".join(scripts).replace("$$", "$")
         pod = {"SOURCE": self.address, "PREFIX": "kvorum"}
         self.assertNotEqual(self.run_script(job, RESTIC_PASSWORD="wrong", **pod).returncode, 0)
-        self.assertEqual(self.counted_backups(), [False])
+        self.assertEqual(self.counted_backups(), [False] * shards)
+        time.sleep(1)  # a backup's name has the second
         done = self.run_script(job, **pod)
-        self.assertEqual((done.returncode, self.counted_backups()), (0, [True]), done.stderr)
+        self.assertEqual((done.returncode, self.counted_backups()), (0, [True] * shards), done.stderr)
+
+    @unittest.skipUnless(shutil.which("helm"), "helm is not installed")
+    def test_the_job_of_the_chart_with_several_shards(self):
+        self.run_the_job_of_the_chart(shards=2)
+        done = self.run_script("restic restore latest --target /restored; "
+                               "kvorum-tool verify $(find /restored -name '*.shards')")
+        self.assertEqual((done.returncode, done.stdout.count(" 1 keys")), (0, 2), done.stdout + done.stderr)
+
+    @unittest.skipUnless(shutil.which("helm"), "helm is not installed")
+    def test_the_job_of_the_chart(self):
+        self.run_the_job_of_the_chart(shards=1)
         self.assertIn(" 2 keys", self.run_script("restic dump latest kvorum.snap | kvorum-tool verify -").stdout)
 
 

@@ -91,8 +91,8 @@ class Pod:
             (root / name).symlink_to(f"usr/{name}")
         mounts = ["/usr", "/usr", "/dev", "/dev", "/proc", "/proc", image, "/image",
                   self.runner.dns(self.meta["namespace"]), "/dns"]
-        volumes = {volume["name"]: volume for volume in self.spec["volumes"]}
-        for mount in self.container["volumeMounts"]:
+        volumes = {volume["name"]: volume for volume in self.spec.get("volumes", [])}
+        for mount in self.container.get("volumeMounts", []):
             mounts += [self.provide(volumes[mount["name"]]), mount["mountPath"]]
         return mounts
 
@@ -135,6 +135,11 @@ class Pod:
         now = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
         conditions = [{"type": "Ready", "status": str(ready), "lastTransitionTime": now}]
         status = {"phase": phase, "conditions": conditions}
+        if phase != "Running":
+            code = self.process.returncode
+            status["containerStatuses"] = [{
+                "name": self.container["name"], "image": self.container["image"], "imageID": "", "ready": False,
+                "restartCount": 0, "state": {"terminated": {"exitCode": code if code >= 0 else 128 - code}}}]
         self.runner.plane.request("PATCH", f"{self.path}/status", {"status": status})
         self.ready = ready
 
@@ -152,12 +157,17 @@ class Pod:
         """Takes the next step of a graceful stop. True: it is over."""
         if self.stopping_since is None:
             self.stopping_since = time.monotonic()
-            self.report("Running", False)
+            if self.process.poll() is None:
+                self.report("Running", False)
             hook = self.container.get("lifecycle", {}).get("preStop", {"exec": {"command": ["true"]}})
             self.hook = self.execute(hook["exec"]["command"])
         if self.hook and self.hook.poll() is not None:
             self.hook = None
             self.process.terminate()
+        # The pod of a Job stays until the controller has seen how it has ended.
+        if self.spec["restartPolicy"] == "Never" and not self.hook and self.process.poll() is not None:
+            self.report("Failed" if self.process.returncode else "Succeeded", False)
+            return True
         if time.monotonic() - self.stopping_since > self.spec["terminationGracePeriodSeconds"]:
             raise AssertionError(f"{self.folder.name} has not stopped in time")
         return not self.hook and self.process.poll() is not None
@@ -205,6 +215,11 @@ class PodRunner(threading.Thread):
         return {pod.meta["name"]: pod for pod in list(self.pods.values())
                 if pod.meta["namespace"] == namespace and "subdomain" in pod.spec}
 
+    def of_job(self, namespace, app):
+        """The pods with this label `app`, the newest last."""
+        return [pod for pod in list(self.pods.values())
+                if pod.meta["namespace"] == namespace and pod.meta.get("labels", {}).get("app") == app]
+
     def publish_names(self, namespace):
         lines = []
         for name, pod in self.of(namespace).items():
@@ -218,7 +233,7 @@ class PodRunner(threading.Thread):
         """A pod stays pending while one of its claims is missing or is being deleted."""
         base = f"/api/v1/namespaces/{pod['metadata']['namespace']}/persistentvolumeclaims"
         claims = [self.plane.request("GET", f"{base}/{volume['persistentVolumeClaim']['claimName']}")
-                  for volume in pod["spec"]["volumes"] if "persistentVolumeClaim" in volume]
+                  for volume in pod["spec"].get("volumes", []) if "persistentVolumeClaim" in volume]
         return all(claim and "deletionTimestamp" not in claim["metadata"] for claim in claims)
 
     def step(self):

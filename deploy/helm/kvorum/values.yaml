@@ -1,7 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 
-# 1, 3 or 5. You can change it at any time, except back to 1.
+# The pods of each shard: 1, 3 or 5. You can change it at any time, except back to 1.
 replicas: 3
+
+# 1 to 32; above 1 it needs 3 or 5 replicas. A Job moves the slots when you change it. Unset: a new
+# release has one shard, and an existing one keeps the shards that it has.
+# shards: 1
 
 image:
   repository: kvorum
@@ -53,7 +57,7 @@ service:
   type: ClusterIP
   annotations: {}
 
-# Two pods never share a machine. Turn this off only for a test on one machine.
+# Two pods of one shard never share a machine. Turn this off only for a test on one machine.
 podAntiAffinity: true
 nodeAffinity: {}
 nodeSelector: {}
@@ -89,9 +93,10 @@ backup:
   schedule: "17 3 * * *"
   # The PersistentVolumeClaim for the files.
   existingClaim: ""
-  # So many of the newest files are kept.
+  # So many of the newest backups are kept.
   keep: 7
   # The ACL user, with the permissions `+raft|backup +raft|nodes %R~*`. Empty: the default user.
+  # With several shards it also needs `+raft|shards`, and with restic then `+raft|info +info`.
   user: ""
   # A Secret with that user's `password`. Empty: the Secret of the nodes.
   existingSecret: ""

@@ -6,6 +6,13 @@
 {{- $name -}}
 {{- end -}}
 
+{{/* The number of StatefulSets. */}}
+{{- define "kvorum.shards" -}}
+{{- $shards := .Values.shards | default 1 | int -}}
+{{- if and (gt $shards 1) (eq (int .Values.replicas) 1) }}{{ fail "several shards need replicas=3 or replicas=5" }}{{ end -}}
+{{- $shards -}}
+{{- end -}}
+
 {{- define "kvorum.image" -}}
 {{- printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote -}}
 {{- end -}}
@@ -19,7 +26,7 @@
 {{- with dig "caKey" "ca.crt" .Values.tls -}}
 /etc/kvorum-tls/{{ . }}
 {{- else -}}
-{{- if or .Values.tls.authClients .Values.backup.enabled }}{{ fail "tls.authClients and backup.enabled need tls.caKey" }}{{ end -}}
+{{- if or .Values.tls.authClients .Values.backup.enabled .Values.shards }}{{ fail "tls.authClients, backup.enabled and shards need tls.caKey" }}{{ end -}}
 {{- end -}}
 {{- end -}}
 
@@ -58,4 +65,17 @@ securityContext:
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true
   capabilities: {drop: [ALL]}
+{{- end -}}
+
+{{/* The options of kvorum-tool for TLS, as the items of a list. */}}
+{{- define "kvorum.toolTls" -}}
+- --tls
+- --cacert
+- {{ include "kvorum.caFile" . }}
+{{- if .Values.tls.authClients }}
+- --cert
+- /etc/kvorum-tls/tls.crt
+- --key
+- /etc/kvorum-tls/tls.key
+{{- end }}
 {{- end -}}

@@ -19,15 +19,7 @@
     - {{ replace "$" "$$" . | quote }}
     {{- end }}
     {{- if $tls }}
-    - --tls
-    - --cacert
-    - {{ include "kvorum.caFile" . }}
-    {{- if .Values.tls.authClients }}
-    - --cert
-    - /etc/kvorum-tls/tls.crt
-    - --key
-    - /etc/kvorum-tls/tls.key
-    {{- end }}
+    {{- include "kvorum.toolTls" . | nindent 4 }}
     {{- end }}
   env:
     - name: POD_NAMESPACE
@@ -45,12 +37,45 @@
 {{- end }}
 {{- end -}}
 
+{{- /* The names of the finished backups, the newest first. Kubernetes turns $$ into $. */}}
+{{- define "kvorum.listBackups" -}}
+ls -r /backups | grep -Ex "$PREFIX\..*\.(snap|shards)"
+{{- end -}}
+
+{{- /*
+The cluster may have other shards than `shards` says. A plain backup needs fewer permissions, and tells
+whether it lacks slots. Old backups go only after one with all slots has succeeded.
+*/}}
+{{- define "kvorum.takeBackup" -}}
+{{- $options := dig "restic" "existingSecret" "" .Values.backup | empty | ternary `"$@"` `"$@" --no-report` -}}
+name=/backups/$PREFIX.$$(date -u +%Y%m%dT%H%M%SZ)
+{{- if eq (include "kvorum.shards" .) "1" }}
+report=$$(kvorum-tool backup "$SOURCE" "$name.draft" {{ $options }})
+echo "$report"
+case "$report" in
+  *"one shard of several"*) rm "$name.draft" ;;
+  *) mv "$name.draft" "$name.snap" ;;
+esac
+{{- end }}
+if [ ! -e "$name.snap" ]; then
+  kvorum-tool backup "$SOURCE" "$name.draft" --all-shards {{ $options }}
+  mv "$name.draft" "$name.shards"
+fi
+{{ include "kvorum.listBackups" . }} | tail -n +{{ add1 .Values.backup.keep }} | xargs -I NAME rm -r /backups/NAME
+rm -rf "/backups/$PREFIX".*.draft*
+{{- end -}}
+
+{{- define "kvorum.reportBackup" -}}
+case $$({{ include "kvorum.listBackups" . }} | head -n 1) in
+  *.shards) set -- "$@" --all-shards ;;
+esac
+kvorum-tool call "$@" "$SOURCE" RAFT BACKUP DONE
+{{- end -}}
+
 {{- if .Values.backup.enabled }}
 {{- $name := include "kvorum.name" . }}
 {{- $restic := .Values.backup.restic | default dict }}
-{{- /* Old files go only after a backup has succeeded. Kubernetes turns $$ into $. */}}
-{{- $take := `kvorum-tool backup "$SOURCE" "/backups/$PREFIX.$$(date -u +%Y%m%dT%H%M%SZ).snap" "$@"` }}
-{{- $prune := printf `ls -r "/backups/$PREFIX".*.snap | tail -n +%d | xargs -r rm` (add1 .Values.backup.keep) }}
+{{- $take := include "kvorum.takeBackup" . }}
 apiVersion: batch/v1
 kind: CronJob
 metadata:
@@ -70,8 +95,7 @@ spec:
           {{- if $restic.existingSecret }}
           # The nodes count the backup only after the upload, so a failed upload raises KvorumBackupOld.
           initContainers:
-            {{- $script := printf "%s --no-report\n%s" $take $prune }}
-            {{- include "kvorum.backupContainer" (dict "root" . "name" "backup" "script" $script) | nindent 12 }}
+            {{- include "kvorum.backupContainer" (dict "root" . "name" "backup" "script" $take) | nindent 12 }}
             - name: upload
               image: {{ required "backup.restic.existingSecret needs backup.restic.image" $restic.image | quote }}
               securityContext:
@@ -82,8 +106,12 @@ spec:
                 - sh
                 - -ec
                 - |
-                  newest=$$(ls "/backups/$PREFIX".*.snap | tail -n 1)
-                  restic backup --no-cache --host "$PREFIX" --stdin --stdin-filename kvorum.snap <"$newest"
+                  newest=/backups/$$({{ include "kvorum.listBackups" . }} | head -n 1)
+                  if [ -d "$newest" ]; then
+                    restic backup --no-cache --host "$PREFIX" "$newest"
+                  else
+                    restic backup --no-cache --host "$PREFIX" --stdin --stdin-filename kvorum.snap <"$newest"
+                  fi
               env:
                 - {name: PREFIX, value: {{ $name }}}
               envFrom:
@@ -93,12 +121,11 @@ spec:
                 - {name: backups, mountPath: /backups, readOnly: true}
                 - {name: tmp, mountPath: /tmp}
           containers:
-            {{- $script := `kvorum-tool call "$@" "$SOURCE" RAFT BACKUP DONE` }}
+            {{- $script := include "kvorum.reportBackup" . }}
             {{- include "kvorum.backupContainer" (dict "root" . "name" "report" "script" $script) | nindent 12 }}
           {{- else }}
           containers:
-            {{- $script := printf "%s\n%s" $take $prune }}
-            {{- include "kvorum.backupContainer" (dict "root" . "name" "backup" "script" $script) | nindent 12 }}
+            {{- include "kvorum.backupContainer" (dict "root" . "name" "backup" "script" $take) | nindent 12 }}
           {{- end }}
           volumes:
             - name: backups

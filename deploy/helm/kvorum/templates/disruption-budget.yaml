@@ -1,8 +1,11 @@
+{{- range $number := untilStep 1 (include "kvorum.shards" . | add1 | int) 1 }}
+---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ include "kvorum.name" . }}
+  {{- include "kvorum.shardMetadata" (list $ $number) | nindent 2 }}
 spec:
   maxUnavailable: 1
   selector:
-    matchLabels: {app: {{ include "kvorum.name" . }}}
+    {{- include "kvorum.shardSelector" (list $ $number) | nindent 4 }}
+{{- end }}

@@ -16,6 +16,8 @@ spec:
     - from:
         - podSelector:
             matchLabels: {app: {{ $name }}-backup}
+        - podSelector:
+            matchLabels: {app: {{ $name }}-scale}
       ports: [{port: cluster}]
     - from: {{ toJson .Values.networkPolicy.clients }}
       ports: [{port: cluster}, {port: proxy}]

@@ -6,13 +6,21 @@
 {{- if and (eq $replicas 1) $running (gt (int (dig "spec" "replicas" 1 $running)) 1) }}
 {{- fail "replicas cannot go back to 1: one node is no quorum of the present members" }}
 {{- end -}}
-{{- include "kvorum.checkRollout" . -}}
+{{- range $number := untilStep 1 (include "kvorum.shards" . | add1 | int) 1 }}
+{{- $shard := list $ $number }}
+{{- $set := include "kvorum.shardName" $shard }}
+{{- include "kvorum.checkRollout" $shard }}
+{{- with $ }}
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ $name }}
-  labels: {app: {{ $name }}}
+  {{- include "kvorum.shardMetadata" $shard | nindent 2 }}
+  {{- if gt $number 1 }}
+    checksum/pods: {{ include "kvorum.podChecksum" . | quote }}
+  {{- else }}
   annotations: {checksum/pods: {{ include "kvorum.podChecksum" . | quote }}}
+  {{- end }}
 spec:
   replicas: {{ $replicas }}
   ordinals: {start: 1}
@@ -21,10 +29,10 @@ spec:
   podManagementPolicy: Parallel
   minReadySeconds: 10
   selector:
-    matchLabels: {app: {{ $name }}}
+    matchLabels: {{ include "kvorum.shardLabels" $shard }}
   template:
     metadata:
-      labels: {{ merge (dict "app" $name) .Values.podLabels | toJson }}
+      labels: {{ merge (include "kvorum.shardLabels" $shard | fromYaml) (omit .Values.podLabels "kvorum-shard") | toJson }}
       {{- with merge (empty .Values.config | ternary dict (dict "checksum/config" (sha256sum .Values.config))) .Values.podAnnotations }}
       annotations: {{ toJson . }}
       {{- end }}
@@ -43,7 +51,7 @@ spec:
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
-                matchLabels: {app: {{ $name }}}
+                {{- include "kvorum.shardSelector" $shard | nindent 16 }}
         {{- end }}
       {{- end }}
       topologySpreadConstraints:
@@ -52,7 +60,7 @@ spec:
           topologyKey: topology.kubernetes.io/zone
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
-            matchLabels: {app: {{ $name }}}
+            {{- include "kvorum.shardSelector" $shard | nindent 12 }}
       containers:
         - name: kvorum
           {{- include "kvorum.containerDefaults" . | nindent 10 }}
@@ -71,14 +79,26 @@ spec:
             - name: KVORUM_CLUSTER_NODES
               value: >-
                 {{- range $pod := untilStep 1 (int (add1 (min $replicas 3))) 1 }}
-                {{ $pod }}={{ $name }}-{{ $pod }}.{{ $domain }}:6379@16379
+                {{ $pod }}={{ $set }}-{{ $pod }}.{{ $domain }}:6379@16379
                 {{- end }}
             # With the final dot, no wildcard in a DNS search domain answers for an absent pod.
             - name: KVORUM_CLUSTER_EXTRA_NODES
               value: >-
                 {{- range $pod := untilStep (int (add1 (min $replicas 3))) 6 1 }}
-                {{ $name }}-{{ $pod }}.{{ trimSuffix "." $domain }}.:6379@16379
+                {{ $set }}-{{ $pod }}.{{ trimSuffix "." $domain }}.:6379@16379
                 {{- end }}
+                {{- /* Whatever `shards` is, the first shard must not start over beside a second one. */}}
+                {{- range $pod := and (eq $number 1) (gt $replicas 1) | ternary (list 1 2 3) list }}
+                {{ $name }}-s2-{{ $pod }}.{{ trimSuffix "." $domain }}.:6379@16379
+                {{- end }}
+            {{- if gt $number 1 }}
+            - {name: KVORUM_SHARD_NUMBER, value: {{ quote $number }}}
+            - name: KVORUM_SHARD_PARENT
+              value: >-
+                {{- range $pod := list 1 2 3 }}
+                {{ include "kvorum.shardName" (list $ (sub $number 1)) }}-{{ $pod }}.{{ $domain }}:6379@16379
+                {{- end }}
+            {{- end }}
             {{- if gt $replicas 1 }}
             - {name: KVORUM_CLUSTER_FORGET_AFTER, value: "300"}
             {{- end }}
@@ -139,7 +159,7 @@ spec:
       {{- if or .Values.config $tls }}
       volumes:
         {{- if .Values.config }}
-        - {name: config, configMap: {name: {{ $name }}}}
+        - {name: config, configMap: {name: {{ $set }}}}
         {{- end }}
         {{- if $tls }}
         - {name: tls, secret: {secretName: {{ quote $tls }}, defaultMode: 0440}}
@@ -155,3 +175,5 @@ spec:
         {{- end }}
         resources:
           requests: {storage: {{ quote .Values.storage.size }}}
+{{- end }}
+{{- end }}
