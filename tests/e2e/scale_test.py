@@ -231,8 +231,12 @@ class Scale(unittest.TestCase):
         cluster.scale(2)
         self.assert_refused(cluster, "only the shard with the highest number can retire",
                             "rebalance", "--drain", "0" * 16, "--retire")
+        join = ("RAFT", "JOIN", "127.0.0.1:1@2", "INCARNATION", "1" * 16, "SHARD")
+        self.assertRaisesRegex(ReplyError, "this node belongs to shard 2", cluster.ask, 4, *join, 1)
         cluster.scale(1)
         self.assert_even(cluster, 1)
+        wait_until(lambda: "retired" in cluster.page(4, "/readyz")[1], "node 4 knows that it is retired")
+        self.assertRaisesRegex(ReplyError, "shard is retired", cluster.ask, 4, *join, 2)
 
     def test_the_data_of_a_later_shard_needs_its_number(self):
         cluster = self.start(1, 2)
