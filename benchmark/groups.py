@@ -106,16 +106,16 @@ def main() -> None:
     parser.add_argument("--bin", type=pathlib.Path, default=ROOT / "build/release/bin")
     parser.add_argument("--pairs", type=int, default=24)
     parser.add_argument("--duration", type=float, default=0.3, help="seconds of each load")
-    parser.add_argument("--divisions", type=int, default=7)
+    parser.add_argument("--splits", type=int, default=7)
     arguments = parser.parse_args()
-    print("| groups | load, 50 clients | processor time for a request | sum of the rates |")
+    print("| shards | load, 50 clients | CPU time for a request | sum of the rates |")
     print("|---|---|---|---|")
     for count in (2, 4):
         compare(arguments, count)
-    runs = [longest_waits(arguments.bin) for _ in range(arguments.divisions)]
+    runs = [longest_waits(arguments.bin) for _ in range(arguments.splits)]
     print("\n| the longest SET of a second, ms | median | most |\n|---|---|---|")
     for name, waits in zip(("without", "with"), zip(*runs, strict=True), strict=True):
-        print(f"| {name} a division | {statistics.median(waits):.1f} | {max(waits):.1f} |")
+        print(f"| {name} a split | {statistics.median(waits):.1f} | {max(waits):.1f} |")
 
 
 if __name__ == "__main__":

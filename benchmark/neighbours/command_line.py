@@ -82,8 +82,8 @@ def run(options: argparse.Namespace) -> None:
     if "valkey" in options.targets and {"waits", "overload"} & set(options.parts):
         options.valkey_command = [options.valkey] if options.valkey else valkey_or_exit(options.folder)
         valkey = measure_speeds("valkey", options)
-        print(f"Valkey needs {read / valkey['read']:.1f} ms for a read of 1 ms, "
-              f"and {write / valkey['write']:.1f} ms for a write of 1 ms.")
+        print(f"For the same commands, Valkey needs {read / valkey['read']:.1f} (read) "
+              f"and {write / valkey['write']:.1f} (write) times as long as Kvorum.")
     for name, report in PARTS.items():
         if name in options.parts:
             report(options)

@@ -18,9 +18,6 @@ LATENCY_SAMPLE_S = 1.0
 # At twice the capacity, the queue needs this long to cause the first timeout.
 BUILD_UP_S = 2 * TIMEOUT_S
 RECOVERY_S = 2.0
-GOAL = 0.8
-# The latency is normal again if it is at most this multiple of the earlier one, plus the allowance.
-NORMAL_FACTOR, NORMAL_ALLOWANCE_MS = 2, 2
 
 
 @dataclass(frozen=True)
@@ -30,9 +27,6 @@ class Outcome:
     after_ms: float
     disconnects: int
     errors: int
-
-    def recovered(self) -> bool:
-        return self.after_ms <= min(NORMAL_FACTOR * self.before_ms + NORMAL_ALLOWANCE_MS, TIMEOUT_S * 1000)
 
 
 def schedule(start: float, seconds: float, rate: float) -> list[Request]:
@@ -64,8 +58,8 @@ def latency_cell(ms: float) -> str:
 
 def report(options: Namespace) -> None:
     table.header(f"An open loop of {WRITES.title} from {options.clients} clients:", "server",
-                 "offered/s", "timely replies/s", "relative to peak", f"at least {GOAL}", "disconnects",
-                 "errors", "p50 before, ms", f"p50 {RECOVERY_S:g} s after, ms", "normal again")
+                 "offered/s", "timely replies/s", "relative to peak", "disconnects",
+                 "errors", "p50 before, ms", f"p50 {RECOVERY_S:g} s after, ms")
     for target in options.targets:
         with (local(target, options.server, options) as address,
               warmed_up(address, WRITES, options.speeds) as greedy):
@@ -74,11 +68,9 @@ def report(options: Namespace) -> None:
         for factor in options.factors:
             with local(target, options.server, options) as address:
                 outcomes[factor] = measure(address, capacity, factor, options)
-        # The capacity counts too, or a server that collapses at every chosen factor would meet the goal.
+        # The capacity counts too, or a server that collapses at every chosen factor would look good.
         peak = max(capacity, *(outcome.timely_per_s for outcome in outcomes.values()))
         for factor, outcome in outcomes.items():
-            share = outcome.timely_per_s / peak
             table.row(TARGETS[target], f"{factor:g} x {capacity:,.0f}", f"{outcome.timely_per_s:,.0f}",
-                      f"{share:.2f}", table.verdict(share >= GOAL) if factor >= 1 else "",
-                      f"{outcome.disconnects:,}", f"{outcome.errors:,}", latency_cell(outcome.before_ms),
-                      latency_cell(outcome.after_ms), table.verdict(outcome.recovered()))
+                      f"{outcome.timely_per_s / peak:.2f}", f"{outcome.disconnects:,}", f"{outcome.errors:,}",
+                      latency_cell(outcome.before_ms), latency_cell(outcome.after_ms))

@@ -12,7 +12,7 @@ from peers import kvorum, redis, wait_until
 
 Address = tuple[str, int]
 
-# Valkey comes first, because the goals of the others are relative to it.
+# Valkey comes first, because the figures of the others are relative to it.
 TARGETS = {"valkey": "one Valkey that syncs", "single": "one node", "leader": "leader of three",
            "follower": "follower of three"}
 REPLICATED = ("leader", "follower")

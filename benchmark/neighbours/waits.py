@@ -11,13 +11,10 @@ from peers import Client
 from neighbours import table
 from neighbours.closed_loop import PATIENCE_S, warmed_up
 from neighbours.loads import LOADS, Load
-from neighbours.targets import REPLICATED, TARGETS, Address, local
+from neighbours.targets import TARGETS, Address, local
 
 LIGHT_COMMANDS = (("GET", "light:value"), ("INCR", "light:count"))
 PAUSE_S = 0.005
-# These are the longest waits relative to Valkey's, on one node and on three.
-GOALS = {"sets": (1.0, 2.0), "reads": (0.1, 0.1), "writes": (0.15, 0.15), "pipeline": (0.05, 0.05)}
-ALLOWANCE_MS = 2
 
 
 def weighted_wait_ms(client: Client, command: tuple[str, str], seconds: float) -> float:
@@ -50,30 +47,17 @@ def joined(values: Iterable[float], digits: int = 1) -> str:
     return "; ".join(f"{value:.{digits}f}" for value in values)
 
 
-def comparison(name: str, target: str, waits: list[float], valkey: list[float]) -> tuple[str, str, str]:
-    """Returns the cells with the ratio, the goal and the verdict."""
-    if not valkey:
-        return "", "", ""
-    ratios = joined((ours / theirs for ours, theirs in zip(waits, valkey, strict=True)), 2)
-    if name not in GOALS:
-        return ratios, "", ""
-    one_node, three_nodes = GOALS[name]
-    factor = three_nodes if target in REPLICATED else one_node
-    limits = [factor * wait + ALLOWANCE_MS for wait in valkey]
-    met = "; ".join(table.verdict(wait <= limit) for wait, limit in zip(waits, limits, strict=True))
-    return ratios, f"{joined(limits)} ({factor:g} x + {ALLOWANCE_MS})", met
-
-
 def report(options: Namespace) -> None:
     table.header("A light client's wait for GET; INCR, as the mean weighted by time:", "its neighbours",
-                 "server", "wait, ms", "relative to Valkey", "goal, ms", "met", "neighbours' replies/s")
+                 "server", "wait, ms", "relative to Valkey", "neighbours' replies/s")
     for name in options.rows:
         load = LOADS.get(name)
         valkey: list[float] = []
         for target in options.targets:
             with local(target, options.server, options) as address:
                 waits, rate = measure(address, load, options)
-            table.row(load.title if load else "none", TARGETS[target], joined(waits),
-                      *comparison(name, target, waits, valkey), f"{rate:,.0f}" if load else "")
+            ratios = joined((ours / theirs for ours, theirs in zip(waits, valkey, strict=True)), 2) if valkey else ""
+            table.row(load.title if load else "none", TARGETS[target], joined(waits), ratios,
+                      f"{rate:,.0f}" if load else "")
             if target == "valkey":
                 valkey = waits

@@ -75,6 +75,7 @@ def parse() -> argparse.Namespace:
     add("--steady", type=positive, default=30.0, metavar="SECONDS", help="length of the steady phase (default: 30)")
     add("--downtime", type=positive, default=20.0, metavar="SECONDS", help="of a restarted node (default: 20)")
     add("--cycles", type=count, default=2, help="whole snapshot cycles for the disk bytes (default: 2)")
+    add("--brief", action="store_true", help="print only the main columns, and no row for the fill or the check")
     add("--paced", action="store_true", help="keep the fixed rate in the phases that fill the log at full speed")
     add("--checked-keys", type=count, default=120_000, help="keys read from each node at the end (default: 120000)")
     add("--patience", type=positive, default=1800.0, metavar="SECONDS", help="timeout of one step (default: 1800)")
@@ -154,5 +155,5 @@ def main() -> int:
         if results:
             print(f"Kvorum at commit {commit()}; {settings.data.keys:,} keys, "
                   f"{settings.data.total_bytes / 1e9:.2f} GB, {settings.bytes_per_s / 1e6:.2f} MB/s of writes, "
-                  f"{os.cpu_count()} processors.\n\n{tables(results)}")
+                  f"{os.cpu_count()} processors.\n\n{tables(results, options.brief)}")
     return 0

@@ -23,8 +23,8 @@ class Phase:
 FILL = Phase("fill", load_phases.fill)
 PHASES = [
     Phase("steady", load_phases.steady),
-    Phase("cycles", load_phases.cycles),
-    Phase("longest-log", outage_phases.longest_log),  # directly after "cycles", whose observations it uses
+    Phase("snapshot-cycles", load_phases.cycles),
+    Phase("crash-restart", outage_phases.longest_log),  # it uses the observations of the phase before
     Phase("snapshot", load_phases.snapshot),
     Phase("rolling-restart", outage_phases.rolling_restart, prepare=outage_phases.plain_starts),
     Phase("kill-leader", outage_phases.kill_leader, needs_raft=True),

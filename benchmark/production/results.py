@@ -5,10 +5,12 @@ import time
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from production.phases import FILL, Phase
+from production.phases import FILL, VERIFY, Phase
 from production.run import Figures, Run
 from production.units import each, mb, ms, p99
 from production.watch import union_s
+
+BRIEF_COLUMNS = ("errors", "write p99, ms", "read p99, ms", "longest wait, ms", "peak RSS, MB", "peak directory, MB")
 
 
 @dataclass(frozen=True)
@@ -65,13 +67,18 @@ def table(head: list[str], rows: Iterable[list[str]]) -> str:
     return "\n".join([first, "|---" * len(head) + "|", *rest])
 
 
-def tables(results: list[Result]) -> str:
+def tables(results: list[Result], brief: bool) -> str:
     """Markdown: what all phases report, then each phase's own figures with the contestants side by side."""
     titles = list(dict.fromkeys(result.contestant for result in results))
     own: dict[tuple[str, str], Figures] = {}
+    if brief:
+        results = [result for result in results if result.phase != VERIFY.name]
+    columns = BRIEF_COLUMNS if brief else tuple(results[0].common)
+    common = ([result.contestant, result.phase, *(result.common[name] for name in columns)]
+              for result in results if not brief or result.phase != FILL.name)
     for result in results:
         for name, value in result.own.items():
             own.setdefault((result.phase, name), {})[result.contestant] = value
     return "\n\n".join([
-        table(["system", "phase", *results[0].common], ([r.contestant, r.phase, *r.common.values()] for r in results)),
+        table(["system", "phase", *columns], common),
         table(["phase", "figure", *titles], ([*row, *(by.get(t, "-") for t in titles)] for row, by in own.items()))])
