@@ -121,7 +121,7 @@ uint64_t TmpfsBytes(const std::string& dir) {
   return info.f_blocks == 0 ? kUnlimited : info.f_blocks * static_cast<uint64_t>(info.f_bsize);
 }
 
-// The advice is that of docs/deployment.md.
+// The advice is that of docs/reference/disk-and-memory.md.
 std::string LoadWarning(const LoadProgress& progress, uint64_t limit) {
   if (limit == 0 || progress.memory_bytes < limit / 3 || progress.share <= 0) return "";
   const auto whole =

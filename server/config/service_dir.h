@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The data directory of the systemd service (docs/deployment.md#the-data-directory).
+// The data directory of the systemd service (docs/reference/packages.md).
 //
 // The unit of releases up to 0.5.0 overrides `dir`, so such a node may be in service-dir although
 // its file names another directory. To tell that from an edit, a node in service-dir notes its
