@@ -24,6 +24,8 @@ bool IsUniform(const Directive& directive) {
                               "cluster-nodes",
                               "cluster-extra-nodes",
                               "cluster-shard",
+                              "shard-number",
+                              "shard-parent",
                               "cluster-id",
                               "join",
                               "learner",

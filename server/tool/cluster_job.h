@@ -16,6 +16,12 @@ namespace kvorum::server {
 
 // The error for a step that may succeed later.
 inline Status NotYet(std::string awaited) { return {StatusCode::kBusy, std::move(awaited)}; }
+inline Status NoLeaderYet(const ShardStatus& shard) {
+  std::string awaited = "a leader of " + shard.Name();
+  if (shard.slots.empty())
+    awaited += "; if it is lost, send RAFT RETIRE " + shard.id + " FORCE to another shard";
+  return NotYet(std::move(awaited));
+}
 inline Status Refusal(std::string why) { return {StatusCode::kInvalid, std::move(why)}; }
 
 class ClusterJob {

@@ -72,10 +72,7 @@ class Rebalancing {
     size_t slots = 0;
     for (const ShardStatus& shard : job_.shards()) {
       const NodeStatus* const leader = shard.Leader();
-      if (leader == nullptr && shard.slots.empty())
-        return NotYet("a leader of " + shard.Name() + "; if it is lost, send RAFT RETIRE " +
-                      shard.id + " FORCE to another shard");
-      if (leader == nullptr) return NotYet("a leader of " + shard.Name());
+      if (leader == nullptr) return NoLeaderYet(shard);
       if (leader->Number("feature_level") < store::kMigrationLevel)
         return Refusal(shard.Name() + " lacks feature level 10: finish the upgrade first");
       if (leader->Number("slot_migration_jobs") > 0 && !arguments_.Has("--dry-run"))

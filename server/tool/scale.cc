@@ -20,6 +20,9 @@ namespace {
 
 // For so long, nodes remember the requests that a split would break. A restart erases that.
 constexpr uint64_t kRiskRecordS = 600;
+// A StatefulSet replaces its highest pod first, and that one is not ready before the split.
+constexpr std::string_view kStaleSeeds =
+    "On Kubernetes, delete the new shard's pods after a change of the image or the configuration";
 
 class Scaling {
  public:
@@ -49,7 +52,7 @@ class Scaling {
     highest_ = 0;
     for (const ShardStatus& shard : job_.shards()) {
       const NodeStatus* const leader = shard.Leader();
-      if (leader == nullptr) return NotYet("a leader of " + shard.Name());
+      if (leader == nullptr) return NoLeaderYet(shard);
       if (!leader->raft.contains("shard_number")) return NotYet("the upgrade of " + leader->Name());
       if (leader->Number("shard_number") == 0)
         return Refusal("scale needs node-id auto: with fixed ids, use split and rebalance");
@@ -75,7 +78,7 @@ class Scaling {
     Status status = RebalanceUnattended(job_, highest_id_);
     if (status.ok()) {
       std::cout << "Delete their data before the cluster grows again. On Kubernetes, see "
-                   "docs/operate/kubernetes.md, Add or remove shards.\n";
+                   "docs/operate/kubernetes.md, Clean up after a shrink.\n";
     }
     return status;
   }
@@ -87,7 +90,11 @@ class Scaling {
       const Result<ShardStatus> parent = job_.FindShard(highest_id_);
       // Another run has changed the shards, or this one has split without getting the reply.
       if (!parent.ok() || job_.shards().size() != highest_) return Status::Ok();
-      return Split(parent.value(), number);
+      Status status = Split(parent.value(), number);
+      // Another run was faster.
+      if (status.message().find("only the shard with the highest number") != std::string::npos)
+        return NotYet("the new shard");
+      return status;
     });
   }
 
@@ -103,9 +110,11 @@ class Scaling {
         split.push_back(std::to_string(node.id));
     }
     if (const size_t joined = split.size() - 2; joined != kSeedsOfLaterShard) {
+      const std::string& retired = parent.Leader()->raft.at("retired_nodes");
       return NotYet("the three seeds of shard-number " + number + ", of which " +
-                    std::to_string(joined) +
-                    " have joined. If they have the data of a retired shard, delete that");
+                    std::to_string(joined) + " have joined. " +
+                    (retired == "none" ? "Their logs say why. " + std::string(kStaleSeeds)
+                                       : "Delete the data of these retired nodes: " + retired));
     }
     split.insert(split.end(), {"EMPTY", "SHARD", number});
     if (is_forced_) {
@@ -125,7 +134,8 @@ class Scaling {
     const auto risks = std::ranges::find(plan.value(), "would_break");
     if (plan.value().end() - risks >= 2 && risks[1] != "nothing") {
       return Refusal("these recent requests would break with several shards: " + risks[1] +
-                     ". See docs/develop/several-shards.md, or add --force");
+                     ". See docs/develop/several-shards.md, or add --force. " +
+                     std::string(kStaleSeeds));
     }
     if (parent.Leader()->info.find(":keys=") == std::string::npos) return Status::Ok();
     for (const NodeStatus& node : parent.nodes) {

@@ -192,8 +192,8 @@ void PrintRetiredNodes(const std::vector<ShardStatus>& shards) {
   std::cerr << "these nodes of a retired shard still run: " << nodes << "\n  Stop them"
             << (leader->Number("shard_number") == 0
                     ? ".\n"
-                    : ", and delete their data. On Kubernetes, delete their StatefulSet and then "
-                      "their claims: see docs/operate/kubernetes.md, Add or remove shards\n");
+                    : ", and delete their data, but not that of any other node. On Kubernetes, "
+                      "see docs/operate/kubernetes.md, Clean up after a shrink\n");
 }
 
 JsonObject& AddOrNull(JsonObject& object, std::string_view name, const std::string& text) {

@@ -140,9 +140,10 @@ class Scale(unittest.TestCase):
         retired = f"127.0.0.1:{cluster.nodes[7].port}"
         code, output = cluster.tool("status")
         self.assertEqual(code, 0, output)
+        self.assertNotIn("settings differ", output)
         self.assertRegex(output, f"a retired shard still run:.* {retired}.*\n.*delete their data")
         old_ids = [cluster.info(n)["node_id"] for n in seeds_of(3)]
-        self.assert_refused(cluster, "of which 0 have joined", "scale", 3, "--timeout", 1)
+        self.assert_refused(cluster, "of which 0 have joined. Delete the data of these retired nodes", "scale", 3, "--timeout", 1)
         cluster.wipe(*seeds_of(3))
         cluster.run(3)
         cluster.scale(3)
