@@ -507,7 +507,7 @@ class Lifecycle(unittest.TestCase):
             text = re.sub(r"command: .*", f"command: {words}", code_block("recover/kubernetes.md", "yaml"))
             text = text.replace("data-kvorum-3", "backups").replace("data-kvorum-1", f"data-{name}-1")
             labels = "app: kvorum" + f', kvorum-shard: "{number}"' * (number > 1)
-            (folder / "restore.yaml").write_text(text.replace("-1}", f"-1, labels: {{{labels}}}}}", 1))
+            (folder / "restore.yaml").write_text(text.replace("app: kvorum", labels))
             selector = f"kvorum-shard={number}" if number > 1 else "'!kvorum-shard'"
             for line in recipe("recover/kubernetes.md", "A lost shard")[lines]:
                 self.plane.shell(self.namespace, line.replace("kvorum-s2", name).replace("kvorum-shard=2", selector),
