@@ -173,6 +173,9 @@ void ShardMapCache::Rebuild() {
   built_for_ = branch();
   if (records_.empty()) return;
   ++version_;
+  // A new node may have taken a retired shard for its own.
+  std::erase_if(records_,
+                [this](const auto& one) { return one.second.retired && one.first != branch(); });
   std::vector<const store::GroupRecord*> by_epoch;
   by_epoch.reserve(records_.size());
   for (const auto& [name, record] : records_) by_epoch.push_back(&record);
