@@ -99,6 +99,7 @@ kvorum_library(store
     keyspace/function_libraries.cc
     keyspace/glob.cc
     keyspace/group_state.cc
+    keyspace/stamped_indexes.cc
     keyspace/stamped_items.cc
     keyspace/index_definitions.cc
     keyspace/keys_ahead.cc
@@ -166,9 +167,11 @@ kvorum_library(store
     search/engine.cc
     search/expansion.cc
     search/expression.cc
+    search/figures.cc
     search/index.cc
     search/info_commands.cc
     search/matcher.cc
+    search/parts.cc
     search/patterns.cc
     search/pipeline.cc
     search/property.cc
@@ -178,6 +181,7 @@ kvorum_library(store
     search/scan.cc
     search/schema.cc
     search/search_command.cc
+    search/shards.cc
     search/source.cc
     search/stages.cc
     search/status.cc

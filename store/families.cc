@@ -38,7 +38,7 @@ std::span<const std::span<const CommandRow>> LogOnlyFamilies() {
       UserCommands(),           AsUserCommands(),      ImportCommands(),
       ReplicationCommands(),    GroupNoteCommands(),   MergeSharedCommands(),
       SharedFunctionCommands(), FileEditCommands(),    SubscriberNoteCommands(),
-      MigrationCommands(),      KeyHoldCommands()};
+      MigrationCommands(),      KeyHoldCommands(),     search::PartCommands()};
   return families;
 }
 

@@ -6,6 +6,7 @@
 #include "store/command/call.h"
 #include "store/command/families.h"
 #include "store/command/opcode.h"
+#include "store/keyspace/stamped_indexes.h"
 #include "store/lua/stamped_functions.h"
 #include "store/users/stamped_users.h"
 
@@ -43,12 +44,16 @@ void MergeShared(Call& call) {
   SharedChanges changes;
   if (!keyspace.group().InUse() || !changes.Load(call.Arg(1))) return call.reply.Error(kErrSyntax);
   SharedChanges& own = keyspace.shared_changes();
-  if (!own.exists()) keyspace.edit_history().CopyTo(own);
+  if (!own.exists()) {
+    keyspace.edit_history().CopyTo(own);
+    StampIndexesAsOldest(keyspace);
+  }
   own.Begin(call.log_time());
   own.agreed = std::max(own.agreed, changes.agreed);
   MergeUsers(keyspace.users(), own, changes.of(SharedKind::kUsers));
   MergeLibraries(call, changes.of(SharedKind::kFunctions));
   MergeSettings(keyspace, changes.of(SharedKind::kSettings));
+  InstallStampedIndexes(keyspace);
   call.argc() > 2 ? ReplyDifferences(call, own) : call.reply.Ok();
 }
 
@@ -103,6 +108,7 @@ void StampAll(Keyspace& keyspace) {
     if (keyspace.settings().IsSet(setting)) keyspace.StampSetting(setting);
   }
   keyspace.edit_history().CopyTo(shared);
+  StampIndexesAnew(keyspace);
 }
 
 }  // namespace kvorum::store

@@ -25,8 +25,8 @@ class Keyspace;
 // Nothing: the reply is an error.
 [[nodiscard]] std::optional<SharedChanges> ChangesInReply(std::string_view reply);
 
-// Stamps all users, libraries and settings at the first split. So a shard that is restored from an
-// older backup gets their present values.
+// Stamps all users, libraries, settings and indexes at the first split. So a shard that is restored
+// from an older backup gets their present values.
 void StampAll(Keyspace& keyspace);
 
 }  // namespace kvorum::store

@@ -18,7 +18,6 @@
 #include "store/command/options.h"
 #include "store/entry/import.h"
 #include "store/keyspace/capture_rules.h"
-#include "store/keyspace/index_definitions.h"
 #include "store/keyspace/migration_state.h"
 
 namespace kvorum::server {
@@ -121,8 +120,6 @@ std::string ObstacleOf(const Node& node, const DivisionPlan& plan) {
   if (node.machine().migration().active())
     return "ERR a shard cannot split during a slot migration";
   if (node.groups().IsRetired()) return "ERR this shard is retired";
-  if (node.machine().indexes().exists())
-    return "ERR a cluster with a search index cannot have several shards: see FT._LIST";
   for (const store::CaptureRule& rule : node.machine().captures().all()) {
     if (!rule.IsInOneSlot()) {
       return "ERR the capture rule '" + store::PlainLine(rule.stream) + "' of database " +

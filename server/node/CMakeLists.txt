@@ -21,7 +21,7 @@ kvorum_library(node HEADERS kvorum_node_headers
     cross_shard/fences.cc cross_shard/lane_plans.cc cross_shard/lanes.cc
     cross_shard/metadata_sync.cc cross_shard/relay.cc cross_shard/relay_host.cc
     cross_shard/script_handover.cc
-    cross_shard/script_spread.cc cross_shard/shard_broadcast.cc
+    cross_shard/script_spread.cc cross_shard/search_fan_out.cc cross_shard/shard_broadcast.cc
     forward/carrier.cc forward/guests.cc
     execute/batch_sink.cc execute/batches.cc execute/blocked_clients.cc execute/inner_counts.cc
     execute/reads.cc execute/replies.cc execute/wait_list.cc

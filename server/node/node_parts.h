@@ -32,6 +32,7 @@
 #include "server/node/cross_shard/relay_host.h"
 #include "server/node/cross_shard/script_handover.h"
 #include "server/node/cross_shard/script_spread.h"
+#include "server/node/cross_shard/search_fan_out.h"
 #include "server/node/cross_shard/shard_broadcast.h"
 #include "server/node/dispatch/abandoned.h"
 #include "server/node/dispatch/busy_clients.h"
@@ -162,11 +163,13 @@ struct Node::Parts {
         fences(node, ownership, batches),
         lanes(ownership, sessions, replies, inner_clients),
         broadcast(node, sessions, groups, gossip, waits, inner_clients),
+        search_fan_out(node, sessions, groups, waits, inner_clients, broadcast),
         repair(node, ownership, groups, inner_clients),
         scripts(node, ownership, groups, inner_clients),
         script_handover(node, groups, inner_clients),
         slots(node, ownership, stats, sessions, groups, neighbours, blocked, risks,
-              {guests, carrier, relay, relay_host, fences, lanes, broadcast}, router),
+              {guests, carrier, relay, relay_host, fences, lanes, broadcast, search_fan_out},
+              router),
         ownership_changes(node, ownership, sessions, groups, guests, notifications, blocked,
                           replies, reads, carrier),
         dispatcher(node, index, sessions, neighbours, room, notifications, pause, access, reads,
@@ -241,6 +244,7 @@ struct Node::Parts {
   Fences fences;
   Lanes lanes;
   ShardBroadcast broadcast;
+  SearchFanOut search_fan_out;
   SharedRepair repair;
   ScriptSpread scripts;
   ScriptHandover script_handover;

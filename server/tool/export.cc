@@ -71,9 +71,10 @@ Status ExportRdb(const ToolArguments& arguments) {
     if (Status status = WriteKeys(*state.value(), arguments, filter, writer, file); !status.ok())
       return status;
     if (sources.value().size() == 1) missing = MissingSlots(state.value()->group().own.slots);
+    if (&source != &sources.value().back()) continue;
     PrintIndexCommands(file.report(), "The file has no search indexes. These commands define them:",
                        state.value()->indexes().Commands());
-    if (&source == &sources.value().back()) writer.Finish(state.value()->functions());
+    writer.Finish(state.value()->functions());
   }
   Status status = file.Append(writer.Take());
   if (status.ok()) status = file.Keep();

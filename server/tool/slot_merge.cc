@@ -188,11 +188,6 @@ Result<RestoreSource> MergeSlots(const std::vector<RestoreSource>& sources, cons
     if (!head.ok()) return head.status();
     if (head.value().import.hides_data())
       return Status(StatusCode::kInvalid, "this state contains an unfinished import");
-    if (!slots.Contains(SlotRange()) && !head.value().Extract(SnapshotKind::kIndexes).empty()) {
-      return Status(StatusCode::kInvalid,
-                    "this state has search indexes, which exclude several shards: restore it into "
-                    "one shard, or restore its keys with --to");
-    }
     const SlotSet taken = slots.Minus(SlotSet().Minus(head.value().group.own.slots));
     if (Status status = shared.Take(head.value(), taken); !status.ok()) return status;
     keys->Add(std::move(reader), taken);

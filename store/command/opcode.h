@@ -201,8 +201,13 @@ enum class Opcode : uint16_t {
   kFtAliasadd = 187,
   kFtAliasupdate = 188,
   kFtAliasdel = 189,
+  kFtDeleteDocuments = 190,  // store/search/shards.h
+  kFtSearchPart = 191,       // these four: reads between nodes, and never in the log
+  kFtAggregatePart = 192,
+  kFtTagvalsPart = 193,
+  kFtInfoPart = 194,
 };
 
-inline constexpr uint16_t kOpcodeEnd = 190;  // one past the last
+inline constexpr uint16_t kOpcodeEnd = 195;  // one past the last
 
 }  // namespace kvorum::store

@@ -10,6 +10,7 @@
 #include "store/command/families.h"
 #include "store/entry/envelope.h"
 #include "store/keyspace/settings.h"
+#include "store/keyspace/stamped_indexes.h"
 #include "store/users/user_changes.h"
 
 namespace kvorum::store {
@@ -40,6 +41,7 @@ void Raise(Call& call) {
     if (raise->level >= kModulesLevel && IsNewCluster(keyspace))
       keyspace.settings().Set(Setting::kBuiltinModules, 1);
     keyspace.RaiseFeatureLevel(raise->level);
+    InstallStampedIndexes(keyspace);
   }
   call.reply.Ok();
 }

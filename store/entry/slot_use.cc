@@ -3,6 +3,7 @@
 
 #include "store/command/capture_syntax.h"
 #include "store/command/keys.h"
+#include "store/command/opcode.h"
 #include "store/entry/exec.h"
 #include "store/entry/exec_conditions.h"
 #include "store/keyspace/slot.h"
@@ -17,7 +18,8 @@ void AddCommand(SlotUse& use, const CommandRow& row, Argv argv) {
   if (const std::optional<CaptureRule> rule = RuleIn(row, argv, 0))
     use.several |= !rule->IsInOneSlot();
   use.keyless_write |= keys.empty() && row.route == Route::kWrite;
-  use.whole_database |= row.Has(kFlagWholeDatabase);
+  // FT.DROPINDEX reaches the other shards in its own way.
+  use.whole_database |= row.Has(kFlagWholeDatabase) && row.opcode != Opcode::kFtDropindex;
 }
 
 }  // namespace

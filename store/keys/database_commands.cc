@@ -8,6 +8,7 @@
 #include "store/command/opcode.h"
 #include "store/command/options.h"
 #include "store/keys/key_tables.h"
+#include "store/keyspace/stamped_indexes.h"
 
 namespace kvorum::store {
 
@@ -41,7 +42,11 @@ void DropDatabase(Call& call, size_t number) {
   if (keys > 0) call.Charge(price::Walks(kSlots));
   NoteFlush(call.stats(), number, keys);
   call.WritableKeyspace().Drop(number);
-  if (number == 0) call.WritableKeyspace().EditIndexes() = {};
+  // The indexes also cover the keys of other shards.
+  if (number == 0 && !call.group().IsSharded()) {
+    call.WritableKeyspace().EditIndexes() = {};
+    StampIndexes(call.WritableKeyspace());
+  }
   call.WritableKeyspace().captures().HappenedToAll(static_cast<uint8_t>(number), events::kFlush);
 }
 

@@ -241,6 +241,7 @@ size_t Database::RemoveSlot(uint16_t slot) {
   ForEachInSlots(slot, slot + 1, [&](Record* record) { records.push_back(record); });
   (*slots_)[slot].Clear(heap());  // first, so that KeyWent sees the slot empty
   for (Record* const record : records) {
+    if (number_ == 0) shared_.index_feed->NoteKey(record->key());
     DetachSilently(record);
     KeyWent(slot);
     shared_.snapshot->Dispose(*this, record);
@@ -261,6 +262,7 @@ void Database::RemoveFirstOfSlot(uint16_t slot, size_t count) {
   for (const auto& [hash, key] : std::span(keys).first(count)) {
     Record** const place = table.Find(key, hash);
     Record* const record = *place;
+    if (number_ == 0) shared_.index_feed->NoteKey(key);
     DetachSilently(record);
     table.Erase(heap(), place, hash, shared_.key_hash);
     KeyWent(slot);
@@ -271,6 +273,7 @@ void Database::RemoveFirstOfSlot(uint16_t slot, size_t count) {
 void Database::Absorb(Database& staged, SlotRange range) {
   shared_.snapshot->BeforeAbsorb(staged, *this, range);
   if (staged.slots_ == nullptr) return;
+  if (number_ == 0) shared_.index_feed->NoteSlots(SlotSet::Of(range));
   if (slots_ == nullptr) slots_ = std::make_unique<Slots>();
   for (uint32_t slot = range.first; slot <= range.last; ++slot) {
     KV_CHECK((*slots_)[slot].empty());

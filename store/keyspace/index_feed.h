@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/slots.h"
 #include "store/keyspace/prefix_filter.h"
 
 namespace kvorum::store {
@@ -17,8 +18,9 @@ class IndexFeed {
  public:
   struct News {
     bool definitions = false;
-    bool all_keys = false;          // database 0 was replaced
-    std::vector<std::string> keys;  // of database 0; with repetitions
+    bool all_keys = false;                  // database 0 was replaced
+    std::vector<std::string> keys;          // of database 0; with repetitions
+    SlotSet slots = SlotSet::Of(kNoSlots);  // the shard has gained or lost them, with their keys
   };
 
   void Listen(PrefixFilter prefixes) { prefixes_ = std::move(prefixes); }
@@ -26,6 +28,10 @@ class IndexFeed {
   void NoteKey(std::string_view key) {
     if (!prefixes_.MayMatch(key) || (!news_.keys.empty() && news_.keys.back() == key)) return;
     news_.keys.emplace_back(key);
+    has_news_ = true;
+  }
+  void NoteSlots(const SlotSet& slots) {
+    for (const SlotRange range : slots.ranges) news_.slots = news_.slots.With(range);
     has_news_ = true;
   }
   void NoteAllKeys() { has_news_ = news_.all_keys = true; }

@@ -116,6 +116,7 @@ class Keyspace {
   [[nodiscard]] UserTable& users() { return users_; }
   [[nodiscard]] const UserTable& users() const { return users_; }
   [[nodiscard]] GroupState& group() { return group_; }
+  [[nodiscard]] const GroupState& group() const { return group_; }
   [[nodiscard]] ImportState& import() { return import_; }
   [[nodiscard]] ReplicationStream& replication() { return replication_; }
   [[nodiscard]] ExpiryHold& hold() { return hold_; }

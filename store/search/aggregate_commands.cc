@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // FT.AGGREGATE and FT.CURSOR. An aggregation loads what it needs of all matches, and then leaves
-// the index. So its stages, and all pages of its cursor, show one moment.
+// the index. So its stages, and all pages of its cursor, show one moment. With several shards,
+// each gives the values that it has loaded, and the stages run in the merge.
 #include <algorithm>
 #include <map>
 #include <utility>
@@ -10,6 +11,7 @@
 #include "store/search/ranking.h"
 #include "store/search/run.h"
 #include "store/search/search_tables.h"
+#include "store/search/shards.h"
 #include "store/users/user.h"
 
 namespace kvorum::store::search {
@@ -124,25 +126,37 @@ class AggregateJob final : public Job, private Collector {
   }
 
   bool Finish(Call& call, Slice& slice) override {
-    if (!std::exchange(has_left_, true)) LeaveIndex(slice);
+    if (!std::exchange(has_left_, true)) LeaveIndex(call, slice);
     while (!loaded_.empty() && !slice.IsOver()) {
       slice.work += kLookupWork;
-      pipeline_.tuples().Push(Extract(loaded_.begin()));
+      const Loaded::node_type first = Extract(loaded_.begin());
+      Emit(Value(), first.key(), std::move(first.mapped()));
     }
-    if (!loaded_.empty() || !slice.error.empty() || !pipeline_.Advance(slice)) return false;
-    if (page_size_ == 0) {
-      ReplyTuples(pipeline_.tuples(), pipeline_.total(), pipeline_.columns(), call.reply);
-      return true;
+    if (!loaded_.empty() || !slice.error.empty()) return false;
+    return part_ ? (part_->Reply(call.reply), true) : RunStages(call, slice);
+  }
+
+  bool Merge(Call& call, Argv parts, Slice& slice) override {
+    if (!merger_) {
+      merger_.emplace(parts);
+      unmerged_ = query_.nearest ? query_.nearest->count : SIZE_MAX;
     }
-    if (!page_) OpenCursor(call, slice);
-    if (page_) page_->Reply(call.reply);
-    return true;
+    for (; unmerged_ > 0; --unmerged_) {
+      if (slice.IsOver() || !slice.HasRoomFor(pipeline_.bytes())) return false;
+      const std::optional<PartRow> row = merger_->Next(parts);
+      if (!row) break;
+      slice.work += kLookupWork + kMissWork * std::ssize(parts) + std::ssize(row->rest) / 4;
+      Reader in(row->rest);
+      pipeline_.tuples().Push(GetTuple(in, pipeline_.loaded_columns()));
+    }
+    unmerged_ = 0;
+    return RunStages(call, slice);
   }
 
   [[nodiscard]] bool has_left_index() const override { return has_left_; }
   [[nodiscard]] size_t bytes() const override {
     return loaded_bytes_ + pipeline_.bytes() + (scan_ ? scan_->bytes() : 0) +
-           (nearest_ ? nearest_->bytes() : 0);
+           (nearest_ ? nearest_->bytes() : 0) + (part_ ? part_->size() : 0);
   }
 
  private:
@@ -176,22 +190,41 @@ class AggregateJob final : public Job, private Collector {
 
   void Remove(RowId id) override { Extract(loaded_.find(index_->row(id).key)); }
 
-  Tuple Extract(Loaded::iterator place) {
+  Loaded::node_type Extract(Loaded::iterator place) {
     loaded_bytes_ -= BytesOfEntry(*place);
-    return std::move(loaded_.extract(place).mapped());
+    return loaded_.extract(place);
   }
 
-  void LeaveIndex(Slice& slice) {
+  void Emit(const Value& distance, std::string_view key, Tuple tuple) {
+    if (!part_) return pipeline_.tuples().Push(std::move(tuple));
+    std::string rest;
+    PutTuple(rest, tuple);
+    part_->Add({distance, key, rest});
+  }
+
+  void LeaveIndex(const Call& call, Slice& slice) {
+    if (makes_part) part_.emplace(call);
     if (nearest_) {
       for (const Ranking::Hit* const hit : nearest_->Best(slice)) {
-        if (!slice.HasRoomFor(pipeline_.bytes()) || !slice.AllowsResultsOf(pipeline_.bytes()))
-          break;
+        const size_t emitted = part_ ? part_->size() : pipeline_.bytes();
+        if (!slice.HasRoomFor(emitted) || !slice.AllowsResultsOf(emitted)) break;
         Loader loader(*index_, hit->row, hit->score, nearest_->matcher(), as_arrays_, slice);
-        pipeline_.tuples().Push(pipeline_.Load(loader, slice));
+        Emit(hit->value, hit->key, pipeline_.Load(loader, slice));
       }
     }
     nearest_.reset();
     scan_.reset();
+  }
+
+  bool RunStages(Call& call, Slice& slice) {
+    if (!pipeline_.Advance(slice)) return false;
+    if (page_size_ == 0) {
+      ReplyTuples(pipeline_.tuples(), pipeline_.total(), pipeline_.columns(), call.reply);
+      return true;
+    }
+    if (!page_) OpenCursor(call, slice);
+    if (page_) page_->Reply(call.reply);
+    return true;
   }
 
   void OpenCursor(Call& call, Slice& slice) {
@@ -226,6 +259,9 @@ class AggregateJob final : public Job, private Collector {
   std::optional<Scan> scan_;
   std::optional<Ranking> nearest_;
   bool has_left_ = false;
+  std::optional<PartWriter> part_;
+  std::optional<PartMerger> merger_;
+  size_t unmerged_ = 0;  // at most
   std::optional<Page> page_;
 };
 
@@ -239,7 +275,7 @@ std::unique_ptr<Cursor> TakeCursor(Call& call) {
   const auto found = engine.cursors().find(resp::ParseUnsigned(call.Arg(3)).value_or(0));
   if (found == engine.cursors().end() || found->second->user != UserOf(call) ||
       found->second->expires_at <= engine.now()) {
-    call.reply.Error("Cursor not found");
+    call.reply.Error(kErrNoCursor);
     return nullptr;
   }
   if (!MayUsePrefixes(call, found->second->prefixes, /*writes=*/false)) return nullptr;

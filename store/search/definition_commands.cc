@@ -7,8 +7,11 @@
 #include <vector>
 
 #include "store/command/opcode.h"
+#include "store/keyspace/slot.h"
+#include "store/keyspace/stamped_indexes.h"
 #include "store/search/run.h"
 #include "store/search/search_tables.h"
+#include "store/search/shards.h"
 
 namespace kvorum::store::search {
 namespace {
@@ -58,8 +61,6 @@ bool CheckCreate(Argv argv, FeatureLevel /*level*/, resp::Reply& error) {
 
 void FtCreate(Call& call) {
   if (!IsInDatabaseZero(call) || RefusesName(call, call.Arg(1))) return;
-  if (call.group().IsSharded())
-    return call.reply.Error("ERR a cluster of several shards cannot have a search index");
   Schema schema;
   const Argv words = call.argv.subspan(2);
   if (Refuse(call.reply, ParseSchema(words, schema)) ||
@@ -99,11 +100,13 @@ void FtAlter(Call& call) {
 
 // In the order of their keys, because that of the table differs between clusters.
 void DeleteDocuments(Call& call, const Schema& schema) {
-  if (call.Db() == nullptr) return;
+  if (call.Db() == nullptr || schema.fields.empty()) return;
   std::vector<std::string> keys;
   std::vector<FieldValues> values;
   call.Db()->ForEach([&](const Record* record) {
-    if (record->is_string() || !schema.Covers(record->key())) return;
+    if (record->is_string() || !schema.Covers(record->key()) ||
+        !call.group().own.slots.Has(SlotOf(record->key())))
+      return;
     std::optional<Source> source = Source::Of(schema, record, call.now());
     if (source && !source->ReadAll(values)) keys.emplace_back(record->key());
   });
@@ -120,9 +123,8 @@ void FtDropindex(Call& call) {
   Schema schema;
   const Definition* const definition = FindToChange(call, call.Arg(1), schema);
   if (definition == nullptr) return;
-  if (deletes && call.group().IsSharded())
-    return call.reply.Error("ERR DD would miss the documents of other shards");
-  if (deletes && !schema.fields.empty()) DeleteDocuments(call, schema);
+  if (deletes && call.group().IsSharded()) return call.reply.Error(kErrShardsInTransaction);
+  if (deletes) DeleteDocuments(call, schema);
   call.WritableKeyspace().EditIndexes().Remove(definition->first);
   call.reply.Ok();
 }
@@ -155,6 +157,16 @@ void FtAliasdel(Call& call) {
   call.reply.Ok();
 }
 
+template <Handler kChange>
+void Stamped(Call& call) {
+  Keyspace& keyspace = call.WritableKeyspace();
+  // Without a stamp, the change would stay in this shard.
+  if (call.group().IsSharded() && !keyspace.shared_changes().exists())
+    return call.reply.Error("TRYAGAIN the shards do not share their changes yet");
+  kChange(call);
+  StampIndexes(keyspace);
+}
+
 constexpr CommandRow kRows[] = {
     {.name = "ft.create",
      .opcode = Opcode::kFtCreate,
@@ -168,7 +180,7 @@ constexpr CommandRow kRows[] = {
      .syntax =
          "index:string [ON <HASH | JSON>] [PREFIX count prefix [prefix ...]] [LANGUAGE language] "
          "[SCORE score:double] [STOPWORDS count [word ...]] SCHEMA field [field ...]",
-     .handler = FtCreate,
+     .handler = Stamped<FtCreate>,
      .check = CheckCreate,
      .reach = Reach::kKnownWhenRun},
     {.name = "ft.alter",
@@ -181,7 +193,7 @@ constexpr CommandRow kRows[] = {
      .docs = {"Adds fields to an index.", "8.0.0", "search",
               "O(1). Each node then builds the index again in the background."},
      .syntax = "index:string SCHEMA ADD field [field ...]",
-     .handler = FtAlter,
+     .handler = Stamped<FtAlter>,
      .reach = Reach::kKnownWhenRun},
     {.name = "ft.dropindex",
      .opcode = Opcode::kFtDropindex,
@@ -193,7 +205,7 @@ constexpr CommandRow kRows[] = {
      .docs = {"Removes an index, and with DD also its documents.", "8.0.0", "search",
               "O(1). With DD, O(N) for N keys in the database."},
      .syntax = "index:string [DD]",
-     .handler = FtDropindex,
+     .handler = Stamped<FtDropindex>,
      .reach = Reach::kKnownWhenRun},
     {.name = "ft.aliasadd",
      .opcode = Opcode::kFtAliasadd,
@@ -204,7 +216,7 @@ constexpr CommandRow kRows[] = {
      .flags = kWriteFlags,
      .docs = {"Gives an index a second name.", "8.0.0", "search", "O(1)"},
      .syntax = "alias index:string",
-     .handler = SetAlias<false>,
+     .handler = Stamped<SetAlias<false>>,
      .reach = Reach::kKnownWhenRun},
     {.name = "ft.aliasupdate",
      .opcode = Opcode::kFtAliasupdate,
@@ -215,7 +227,7 @@ constexpr CommandRow kRows[] = {
      .flags = kWriteFlags,
      .docs = {"Points a new or existing alias at an index.", "8.0.0", "search", "O(1)"},
      .syntax = "alias index:string",
-     .handler = SetAlias<true>,
+     .handler = Stamped<SetAlias<true>>,
      .reach = Reach::kKnownWhenRun},
     {.name = "ft.aliasdel",
      .opcode = Opcode::kFtAliasdel,
@@ -226,7 +238,7 @@ constexpr CommandRow kRows[] = {
      .flags = kWriteFlags,
      .docs = {"Removes an alias of an index.", "8.0.0", "search", "O(1)"},
      .syntax = "alias",
-     .handler = FtAliasdel,
+     .handler = Stamped<FtAliasdel>,
      .reach = Reach::kKnownWhenRun},
 };
 static_assert(ValidRows(kRows));
@@ -234,5 +246,14 @@ static_assert(ValidRows(kRows));
 }  // namespace
 
 std::span<const CommandRow> DefinitionCommands() { return kRows; }
+
+void DeleteDocumentsOfShard(Call& call) {
+  Schema schema;
+  if (FindToChange(call, call.Arg(1), schema) == nullptr) return;
+  if (call.WritableKeyspace().migration().active())
+    return call.reply.Error("ERR DD is not allowed during a slot migration");
+  if (call.Arg(2) != kOnlyCheck) DeleteDocuments(call, schema);
+  PartWriter(call).Reply(call.reply);
+}
 
 }  // namespace kvorum::store::search

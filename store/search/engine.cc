@@ -5,6 +5,8 @@
 #include <tuple>
 #include <utility>
 
+#include "store/keyspace/slot.h"
+
 namespace kvorum::store::search {
 namespace {
 
@@ -19,7 +21,9 @@ bool LiesAhead(const LocalIndex& local, const Keyspace& keyspace, std::string_vi
   if (!local.backfill) return false;
   const LocatedKey located = keyspace.Locate(key);
   const Database::Position& next = local.backfill->next;
-  return std::tuple(uint32_t{located.slot}, located.hash) >= std::tie(next.slot, next.hash);
+  // A backfill finds no deleted key, so a row must follow its key at once.
+  return std::tuple(uint32_t{located.slot}, located.hash) >= std::tie(next.slot, next.hash) &&
+         located.slot <= local.backfill->last_slot && !local.index->FindRow(key);
 }
 
 }  // namespace
@@ -47,6 +51,7 @@ void Engine::TakeNews(Keyspace& keyspace) {
   if (news.all_keys) RebuildAll();
   Work work = 0;
   for (auto& [name, local] : indexes_) {
+    if (local.index != nullptr && !news.slots.empty()) FollowSlots(local, news.slots);
     for (const std::string& key : news.keys) {
       if (local.index == nullptr) {
         if (local.awaited.key == key) local.awaited = {};
@@ -80,6 +85,16 @@ void Engine::FollowDefinitions(Keyspace& keyspace) {
   keyspace.index_feed().Listen(std::move(prefixes));
 }
 
+void Engine::FollowSlots(LocalIndex& local, const SlotSet& changed) {
+  const Database::Position first{changed.ranges.front().first};
+  if (!local.backfill) local.backfill = {.next = first, .last_slot = first.slot, .keys = {}};
+  LocalIndex::Backfill& backfill = *local.backfill;
+  if (first.slot <= backfill.next.slot) backfill.next = first;
+  backfill.last_slot = std::max<uint32_t>(backfill.last_slot, changed.ranges.back().last);
+  backfill.follows_slots = true;
+  has_work_ = true;
+}
+
 void Engine::RebuildAll() {
   for (auto& [name, local] : indexes_) Rebuild(local);
 }
@@ -106,7 +121,8 @@ void Engine::Drop(LocalIndex& local) {
 void Engine::Update(LocalIndex& local, const Keyspace& keyspace, std::string_view key,
                     uint64_t limit, Work& work) {
   const Database* const database = keyspace.Get(0);
-  const Record* const record = database == nullptr ? nullptr : database->Find(key);
+  const bool is_own = database != nullptr && keyspace.group().own.slots.Has(SlotOf(key));
+  const Record* const record = is_own ? database->Find(key) : nullptr;
   const size_t before = local.index->bytes();
   const size_t most_bytes = before + (limit - std::min<uint64_t>(limit, bytes_));
   const bool fits = local.index->Update(key, record, keyspace.expiry_time(), most_bytes, work);
@@ -133,7 +149,7 @@ void Engine::StepBackfill(LocalIndex& local, const Keyspace& keyspace, Work& wor
     backfill.keys.pop_back();
     return Update(local, keyspace, key, limit_ - kReserveBytes / 2, work);
   }
-  if (database == nullptr || backfill.next.AtEnd()) {
+  if (database == nullptr || backfill.next.slot > backfill.last_slot) {
     local.awaited = {};
     return local.backfill.reset();
   }

@@ -5,7 +5,10 @@
 //
 // Each command indexes the keys that it has changed, so its client pays for that, and a query never
 // waits for a backlog. A new index is filled by a backfill, in slices. It walks through database 0,
-// and changes ahead of it are ignored.
+// and new keys ahead of it are ignored.
+//
+// An index has only the keys of the shard's own slots. When those change, a backfill walks through
+// the slots that have come or gone. A query waits for it, and so never meets a foreign row.
 //
 // An index that outgrows the node's free memory is dropped. Otherwise one command could end all
 // replicas, and again at each start. An attempt to build it again takes all free memory, so it
@@ -30,6 +33,8 @@ namespace kvorum::store::search {
 struct LocalIndex {
   struct Backfill {
     Database::Position next;
+    uint32_t last_slot = kLastHashSlot;
+    bool follows_slots = false;     // the index may have rows of another shard
     std::vector<std::string> keys;  // before `next`, and not indexed yet
     size_t visited = 0;
     size_t total = 0;
@@ -103,6 +108,7 @@ class Engine {
 
   void TakeNews(Keyspace& keyspace);
   void FollowDefinitions(Keyspace& keyspace);
+  void FollowSlots(LocalIndex& local, const SlotSet& changed);
   void Rebuild(LocalIndex& local);
   void Drop(LocalIndex& local);
   void Update(LocalIndex& local, const Keyspace& keyspace, std::string_view key, uint64_t limit,

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "store/search/figures.h"
 #include "store/search/run.h"
 #include "store/search/search_tables.h"
 
@@ -101,31 +102,31 @@ void AddDefinition(const Schema& schema, Entries& info) {
   for (const Field& field : schema.fields) ReplyAttribute(field, attributes);
 }
 
-void AddSizes(const Index& index, Entries& info) {
+void AddSizes(const Figures& figures, Entries& info) {
   const auto mebibytes = [](size_t bytes) { return static_cast<double>(bytes) / (1 << 20); };
-  info.Count("num_docs", index.documents());
-  info.Count("max_doc_id", index.end_of_rows());
-  info.Count("num_terms", index.dictionary().size());
-  info.Count("num_records", index.postings());
-  info.Real("inverted_sz_mb", mebibytes(index.bytes() - index.vector_bytes()));
-  info.Real("vector_index_sz_mb", mebibytes(index.vector_bytes()));
+  info.Count("num_docs", figures.documents);
+  info.Count("max_doc_id", figures.rows);
+  info.Count("num_terms", figures.terms);
+  info.Count("num_records", figures.postings);
+  info.Real("inverted_sz_mb", mebibytes(figures.bytes - figures.vector_bytes));
+  info.Real("vector_index_sz_mb", mebibytes(figures.vector_bytes));
   info.Count("total_inverted_index_blocks", 0);
   for (const char* const name :
        {"offset_vectors_sz_mb", "doc_table_size_mb", "sortable_values_size_mb", "key_table_size_mb",
         "tag_overhead_sz_mb", "text_overhead_sz_mb"})
     info.Real(name, 0);
-  info.Real("total_index_memory_sz_mb", mebibytes(index.bytes()));
+  info.Real("total_index_memory_sz_mb", mebibytes(figures.bytes));
   for (const char* const name : {"geoshapes_sz_mb", "records_per_doc_avg", "bytes_per_record_avg",
                                  "offsets_per_term_avg", "offset_bits_per_record_avg"})
     info.Real(name, 0);
-  info.Count("hash_indexing_failures", index.failures());
+  info.Count("hash_indexing_failures", figures.failures);
   info.Real("total_indexing_time", 0);
 }
 
-void AddActivity(const LocalIndex& local, const Cursors& cursors, Entries& info) {
-  info.Count("indexing", local.is_complete() ? 0 : 1);
-  info.Real("percent_indexed", local.Progress());
-  info.Count("number_of_uses", local.uses);
+void AddActivity(const Figures& figures, Entries& info) {
+  info.Count("indexing", figures.progress < 1 ? 1 : 0);
+  info.Real("percent_indexed", figures.progress);
+  info.Count("number_of_uses", figures.uses);
   info.Count("cleaning", 0);
   Entries collection(info.Add("gc_stats"));
   for (const char* const name :
@@ -134,12 +135,10 @@ void AddActivity(const LocalIndex& local, const Cursors& cursors, Entries& info)
     collection.Real(name, 0);
   collection.End();
   Entries of_cursors(info.Add("cursor_stats"));
-  of_cursors.Count("global_idle", cursors.size());
-  of_cursors.Count("global_total", cursors.size());
+  of_cursors.Count("global_idle", figures.all_cursors);
+  of_cursors.Count("global_total", figures.all_cursors);
   of_cursors.Count("index_capacity", kMaxCursors);
-  of_cursors.Count("index_total", std::ranges::count(cursors, local.schema, [](const auto& cursor) {
-                     return cursor.second->schema.lock();
-                   }));
+  of_cursors.Count("index_total", figures.cursors);
   of_cursors.End();
 }
 
@@ -151,10 +150,10 @@ void AddErrors(size_t count, const Index::Failure* last, Entries& outer) {
   errors.End();
 }
 
-void AddFailures(const Index& index, Entries& info) {
-  const Index::Failure* const last = index.last_failure() ? &*index.last_failure() : nullptr;
-  AddErrors(index.failures(), last, info);
-  const std::vector<Field>& fields = index.schema().fields;
+void AddFailures(const Schema& schema, const Figures& figures, Entries& info) {
+  const Index::Failure* const last = figures.last_failure ? &*figures.last_failure : nullptr;
+  AddErrors(figures.failures, last, info);
+  const std::vector<Field>& fields = schema.fields;
   resp::Reply& reply = info.Add("field statistics");
   reply.Array(fields.size());
   for (size_t id = 0; id < fields.size(); ++id) {
@@ -167,27 +166,14 @@ void AddFailures(const Index& index, Entries& info) {
   }
 }
 
-void FtInfo(Call& call) {
-  if (!call.reply.wanted() || !IsInDatabaseZero(call)) return;
-  const auto* const definition = call.keyspace().indexes().Find(call.Arg(1));
-  if (definition == nullptr) return call.reply.Error("Unknown index name");
-  Engine& engine = *call.context().search;
-  engine.Follow(call.context().keyspace);
-  LocalIndex& local = engine.all().find(definition->first)->second;
-  if (local.schema == nullptr)
-    return call.reply.Error("ERR the definition of this index is invalid");
-  if (!MayUsePrefixes(call, local.schema->prefixes, /*writes=*/false)) return;
-  // One slice, so that a small index is complete right after FT.CREATE.
-  Work work = 0;
-  engine.CatchUp(local, call.keyspace(), /*collects=*/false, work, kSliceWork);
-  const Index none(local.schema);
-  const Index& index = local.index == nullptr ? none : *local.index;
-  Entries info(call.reply);
-  info.Text("index_name", definition->first);
-  AddDefinition(*local.schema, info);
-  AddSizes(index, info);
-  AddActivity(local, engine.cursors(), info);
-  if (const auto& words = local.schema->own_stop_words) {
+void ReplyInfo(const std::string& index, const Schema& schema, const Figures& figures,
+               resp::Reply& reply) {
+  Entries info(reply);
+  info.Text("index_name", index);
+  AddDefinition(schema, info);
+  AddSizes(figures, info);
+  AddActivity(figures, info);
+  if (const auto& words = schema.own_stop_words) {
     resp::Reply& list = info.Add("stopwords_list");
     list.Array(words->size());
     for (const std::string& word : *words) list.Bulk(word);
@@ -196,8 +182,32 @@ void FtInfo(Call& call) {
   for (const char* const name : {"dialect_1", "dialect_2", "dialect_3", "dialect_4"})
     dialects.Count(name, 0);
   dialects.End();
-  AddFailures(index, info);
+  AddFailures(schema, figures, info);
   info.End();
+}
+
+void FtInfo(Call& call) {
+  if (!call.reply.wanted()) return;
+  Engine& engine = *call.context().search;
+  engine.Follow(call.context().keyspace);
+  std::unique_ptr<SlicedRead>* const read = call.context().sliced;
+  if (read != nullptr && *read != nullptr) (*read)->needs = SlicedRead::Needs::kNothing;
+  const Form form = FormOf(call);
+  auto* const found = FindToRead(call, form, "Unknown index name");
+  if (found == nullptr) return;
+  auto& [name, local] = *found;
+  if (!form.parts.empty())
+    return ReplyInfo(name, *local.schema, Figures::OfParts(form.parts), call.reply);
+  // One slice, so that a small index is complete right after FT.CREATE.
+  Work work = 0;
+  engine.CatchUp(local, call.keyspace(), /*collects=*/false, work, kSliceWork);
+  if (read != nullptr && local.backfill && local.backfill->follows_slots) {
+    if (*read == nullptr) *read = std::make_unique<SlicedRead>();
+    (*read)->needs = SlicedRead::Needs::kSlice;
+    return;
+  }
+  const Figures figures = Figures::Of(local, engine.cursors());
+  form.makes_part ? figures.ReplyPart(call) : ReplyInfo(name, *local.schema, figures, call.reply);
 }
 
 void FtList(Call& call) {
@@ -221,7 +231,8 @@ class TagValuesJob final : public Job {
     index_ = &index;
     return true;
   }
-  bool Finish(Call& call, Slice& /*slice*/) override {
+  bool Finish(Call& call, Slice& slice) override {
+    if (makes_part) return ReplyPart(call, slice), true;
     std::string bytes;
     resp::Reply tags = call.reply.To(&bytes);
     size_t count = 0;
@@ -234,9 +245,33 @@ class TagValuesJob final : public Job {
     call.reply.Append(tags);
     return true;
   }
+  bool Merge(Call& call, Argv parts, Slice& /*slice*/) override {
+    std::string bytes;
+    resp::Reply tags = call.reply.To(&bytes);
+    size_t count = 0;
+    PartMerger merger(parts);
+    std::optional<std::string_view> last;
+    while (const std::optional<PartRow> row = merger.Next(parts)) {
+      if (std::exchange(last, row->key) == row->key) continue;
+      ++count;
+      tags.Bulk(row->key);
+    }
+    call.reply.Set(count);
+    call.reply.Append(tags);
+    return true;
+  }
   [[nodiscard]] size_t bytes() const override { return 0; }
 
  private:
+  void ReplyPart(Call& call, Slice& slice) const {
+    PartWriter part(call);
+    index_->dictionary().VisitFrom(field_, "", [&](TermId /*id*/, std::string_view tag) {
+      part.Add({Value(), tag, ""});
+      return slice.HasRoomFor(part.size());
+    });
+    part.Reply(call.reply);
+  }
+
   FieldId field_ = 0;
   const Index* index_ = nullptr;
 };

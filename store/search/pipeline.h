@@ -40,6 +40,7 @@ class Pipeline {
                                     bool adds_scores);
 
   [[nodiscard]] Tuple Load(Loader& loader, Slice& slice) const;
+  [[nodiscard]] size_t loaded_columns() const { return loaded_columns_; }
   // The input. Then the output, once Advance was true.
   [[nodiscard]] Tuples& tuples() { return tuples_; }
   // True: all stages have run.

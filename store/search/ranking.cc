@@ -13,23 +13,27 @@ size_t BytesOfHit(const Ranking::Hit& hit) {
 
 }  // namespace
 
+bool Descends(const Query& query, const SortOrder* order) {
+  return !query.nearest && (order == nullptr || order->descends);
+}
+
+bool SortsNearestAgain(const Query& query, const SortOrder* order) {
+  return query.nearest && order != nullptr &&
+         (order->descends || order->property.kind != Property::Kind::kDistance ||
+          order->property.number != query.nearest->clause);
+}
+
 Ranking::Ranking(Index& index, const Query& query, const SortOrder* order, size_t wanted,
                  bool scores)
     : index_(index),
       query_(query),
       order_(order),
       wanted_(query.nearest ? std::min(wanted, query.nearest->count) : wanted),
-      needed_(wanted_ > 0 && SortsNearestAgain() ? query.nearest->count : wanted_),
+      needed_(wanted_ > 0 && SortsNearestAgain(query, order) ? query.nearest->count : wanted_),
       spares_(2 + needed_ / 8),
       scores_(scores),
-      hits_(Before{!query.nearest && (order == nullptr || order->descends)}) {
+      hits_(Before{Descends(query, order)}) {
   scan_.emplace(index_, query_, scores_, static_cast<Collector&>(*this));
-}
-
-bool Ranking::SortsNearestAgain() const {
-  return query_.nearest && order_ != nullptr &&
-         (order_->descends || order_->property.kind != Property::Kind::kDistance ||
-          order_->property.number != query_.nearest->clause);
 }
 
 bool Ranking::Advance(Slice& slice) {
@@ -90,7 +94,7 @@ std::vector<const Ranking::Hit*> Ranking::Best(Slice& slice) {
   std::vector<const Hit*> best;
   for (auto hit = hits_.begin(); hit != hits_.end() && best.size() < needed_; ++hit)
     best.push_back(&*hit);
-  if (!SortsNearestAgain()) return best;
+  if (!SortsNearestAgain(query_, order_)) return best;
   sorted_again_.clear();
   size_t bytes = bytes_;
   for (const Hit* const hit : best) {

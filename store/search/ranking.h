@@ -26,6 +26,11 @@ struct SortOrder {
   bool descends = false;
 };
 
+// Whether the first order of the matches descends. With KNN, that is the order of the distances.
+[[nodiscard]] bool Descends(const Query& query, const SortOrder* order);
+// Whether the nearest matches then need another order.
+[[nodiscard]] bool SortsNearestAgain(const Query& query, const SortOrder* order);
+
 class Ranking final : private Collector {
  public:
   struct Hit {
@@ -64,7 +69,6 @@ class Ranking final : private Collector {
   [[nodiscard]] double most_distance() const override {
     return bound_ ? bound_->value.number : HUGE_VAL;
   }
-  [[nodiscard]] bool SortsNearestAgain() const;
 
   Index& index_;
   const Query& query_;

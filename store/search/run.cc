@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "store/search/shards.h"
 #include "store/users/user.h"
 
 namespace kvorum::store::search {
@@ -43,8 +44,13 @@ class Run final : public SlicedRead {
 
  private:
   Needs Step(Call& call, absl::FunctionRef<std::unique_ptr<Job>()> make, Slice& slice) {
+    const Form form = FormOf(call);
+    if (!form.parts.empty()) {
+      if (job_ == nullptr && Bind(call, form, make, slice) == nullptr) return Needs::kNothing;
+      return job_->Merge(call, form.parts, slice) ? Needs::kNothing : Needs::kSlice;
+    }
     if (job_ == nullptr || !job_->has_left_index()) {
-      LocalIndex* const local = Bind(call, make, slice);
+      LocalIndex* const local = Bind(call, form, make, slice);
       if (local == nullptr) return Needs::kNothing;
       if (!call.context().search->CatchUp(*local, call.keyspace(), job_->needs_exact_counts(),
                                           slice.work, slice.most_work) ||
@@ -59,27 +65,23 @@ class Run final : public SlicedRead {
     return job_->Finish(call, slice) ? Needs::kNothing : Needs::kSlice;
   }
 
-  // Null: the slice has an error, or it was written.
-  LocalIndex* Bind(Call& call, absl::FunctionRef<std::unique_ptr<Job>()> make, Slice& slice) {
-    if (!IsInDatabaseZero(call)) return nullptr;
-    const auto* const definition = call.keyspace().indexes().Find(call.Arg(1));
-    if (definition == nullptr) {
-      // Programs compare this text.
-      slice.Fail(std::string(call.Arg(1).substr(0, kErrorEchoBytes)) + ": no such index");
-      return nullptr;
-    }
-    LocalIndex& local = call.context().search->all().find(definition->first)->second;
-    if (local.schema == nullptr) slice.Fail("ERR the definition of this index is invalid");
-    if (call.group().IsSharded()) slice.Fail("ERR a cluster of several shards cannot search");
-    if (!slice.error.empty() || !MayUsePrefixes(call, local.schema->prefixes, /*writes=*/false))
-      return nullptr;
-    if (local.index == nullptr) {
+  // Null: the slice has an error, or the reply was written.
+  LocalIndex* Bind(Call& call, const Form& form, absl::FunctionRef<std::unique_ptr<Job>()> make,
+                   Slice& slice) {
+    // Programs compare this text.
+    auto* const found = FindToRead(
+        call, form, std::string(call.Arg(1).substr(0, kErrorEchoBytes)) + ": no such index");
+    if (found == nullptr) return nullptr;
+    LocalIndex& local = found->second;
+    if (local.index == nullptr && form.parts.empty()) {
       slice.Fail("OOM this node has too little free memory for the index");
     } else if (job_ == nullptr || serial_ != local.serial) {
-      ++local.uses;
+      if (form.parts.empty()) ++local.uses;
       serial_ = local.serial;
       job_ = make();
-      if (const std::string error = job_->Prepare(call.argv, local.schema, slice); !error.empty())
+      job_->makes_part = form.makes_part;
+      if (const std::string error = job_->Prepare(form.request, local.schema, slice);
+          !error.empty())
         slice.Fail("ERR " + error);
     }
     return slice.error.empty() ? &local : nullptr;
@@ -136,6 +138,26 @@ void RunJob(Call& call, absl::FunctionRef<std::unique_ptr<Job>()> make) {
   if (read == nullptr) return RunWithoutPause(call, make);
   if (*read == nullptr) *read = std::make_unique<Run>(call);
   (*read)->needs = static_cast<Run&>(**read).Continue(call, make, engine.slice_work);
+}
+
+Engine::ByName::value_type* FindToRead(Call& call, const Form& form, std::string_view missing) {
+  if (!IsInDatabaseZero(call)) return nullptr;
+  const auto* const definition = call.keyspace().indexes().Find(call.Arg(1));
+  auto* const found =
+      definition == nullptr ? nullptr : &*call.context().search->all().find(definition->first);
+  if (call.group().IsSharded() && !form.makes_part && form.parts.empty()) {
+    call.reply.Error(call.is_inner() ? kErrShardsInTransaction : kErrPartsDiffer);
+  } else if (!form.parts.empty() && !HasDefinitionOf(call, form.parts)) {
+    call.reply.Error(kErrPartsDiffer);
+  } else if (found == nullptr) {
+    // The definition may be on its way here, so only the merge can tell that there is none.
+    form.makes_part ? PartWriter(call).Reply(call.reply) : call.reply.Error(missing);
+  } else if (found->second.schema == nullptr) {
+    call.reply.Error("ERR the definition of this index is invalid");
+  } else if (MayUsePrefixes(call, found->second.schema->prefixes, /*writes=*/false)) {
+    return found;
+  }
+  return nullptr;
 }
 
 bool IsInDatabaseZero(Call& call) {

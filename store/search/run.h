@@ -16,6 +16,7 @@
 #include "store/command/call.h"
 #include "store/search/arguments.h"
 #include "store/search/engine.h"
+#include "store/search/parts.h"
 #include "store/search/query.h"
 #include "store/search/slice.h"
 
@@ -32,9 +33,11 @@ class Job {
   [[nodiscard]] virtual bool needs_exact_counts() const = 0;
   // The index is complete and current. True: the job has the present matches.
   virtual bool Advance(Index& index, Slice& slice) = 0;
-  // Called in the slice in which Advance was true. True: the reply was written. After false, the
-  // job has left the index, and only Finish is called again.
+  // Called in the slice in which Advance was true. True: the reply or the part was written. After
+  // false, the job has left the index, and only Finish is called again.
   virtual bool Finish(Call& call, Slice& slice) = 0;
+  // Takes the place of Advance and Finish. True: the reply was written.
+  virtual bool Merge(Call& call, Argv parts, Slice& slice) = 0;
   [[nodiscard]] virtual bool has_left_index() const { return false; }
   [[nodiscard]] virtual size_t bytes() const = 0;
 
@@ -42,12 +45,18 @@ class Job {
   std::string ReserveAndParse(Argv argv, const Schema& schema, const QueryOptions& options,
                               Query& query, Slice& slice);
 
+  bool makes_part = false;
   size_t timeout_ms = 0;     // 0: none
   size_t request_bytes = 0;  // an estimate, which bytes() does not include
 };
 
 // The handler of a command whose first argument names an index.
 void RunJob(Call& call, absl::FunctionRef<std::unique_ptr<Job>()> make);
+
+// The index that the first argument names, for a user who may read it. Null: the reply was written,
+// which is the error `missing` if there is no such index.
+[[nodiscard]] Engine::ByName::value_type* FindToRead(Call& call, const Form& form,
+                                                     std::string_view missing);
 
 // Both write the error if they return false.
 [[nodiscard]] bool IsInDatabaseZero(Call& call);

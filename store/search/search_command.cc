@@ -35,41 +35,45 @@ class SearchJob final : public Job {
 
   bool Advance(Index& index, Slice& slice) override {
     index_ = &index;
-    if (!ranking_)
-      ranking_.emplace(index, query_, order_ ? &*order_ : nullptr,
-                       limit_ == 0 ? 0 : offset_ + limit_, scores());
+    if (!ranking_ && makes_part && sorts_again()) {
+      // Only the merge knows which of them are the nearest of all.
+      ranking_.emplace(index, query_, nullptr, RowsForMerge(), scores());
+    } else if (!ranking_) {
+      ranking_.emplace(index, query_, order(), wanted(), scores());
+    }
     return ranking_->Advance(slice);
   }
 
   bool Finish(Call& call, Slice& slice) override {
     const std::vector<const Ranking::Hit*> best = ranking_->Best(slice);
+    if (makes_part) return ReplyPart(call, best, slice), true;
     const auto page = std::span(best).subspan(std::min(offset_, best.size()));
-    const size_t parts = 1 + (shows_scores_ ? 1 : 0) + (shows_content_ ? 1 : 0);
     resp::Reply& reply = call.reply;
-    if (IsResp3(reply)) {
-      BeginResults(ranking_->matches(), page.size(), reply);
-    } else {
-      reply.Array(1 + parts * page.size());
-      reply.Integer(static_cast<int64_t>(ranking_->matches()));
-    }
-    const auto label = [&reply](std::string_view name) {
-      if (IsResp3(reply)) reply.Simple(name);
-    };
+    BeginPage(ranking_->matches(), page.size(), reply);
     const size_t begin = reply.size();
     for (const Ranking::Hit* const hit : page) {
       if (!reply.wanted() || !slice.AllowsResultsOf(reply.size() - begin)) break;
       NoteMatchIsRead(call, hit->key);
-      if (IsResp3(reply)) reply.Map(parts + 1);
-      label("id");
-      reply.Bulk(hit->key);
-      if (shows_scores_) label("score");
-      if (shows_scores_) reply.Double(hit->score);
-      if (shows_content_) label("extra_attributes");
-      if (shows_content_) ReplyContent(*hit, reply, slice);
-      label("values");
-      if (IsResp3(reply)) reply.Array(0);
+      ReplyHit(*hit, reply, slice);
     }
     if (IsResp3(reply)) EndResults(reply);
+    return true;
+  }
+
+  bool Merge(Call& call, Argv parts, Slice& slice) override {
+    PartMerger merger(parts, Descends(query_, order()));
+    std::vector<PartRow> best;
+    while (best.size() < RowsForMerge() && slice.HasRoomFor(best.capacity() * sizeof(PartRow))) {
+      std::optional<PartRow> row = merger.Next(parts);
+      if (!row) break;
+      best.push_back(*std::move(row));
+    }
+    if (sorts_again()) SortAgain(best);
+    best.resize(std::min(best.size(), wanted()));
+    const auto page = std::span(best).subspan(std::min(offset_, best.size()));
+    BeginPage(std::min<size_t>(merger.matches(), most_matches()), page.size(), call.reply);
+    for (const PartRow& row : page) call.reply.Raw(row.rest);
+    if (IsResp3(call.reply)) EndResults(call.reply);
     return true;
   }
 
@@ -83,6 +87,18 @@ class SearchJob final : public Job {
     std::optional<Argv> returned;
   };
 
+  [[nodiscard]] const SortOrder* order() const { return order_ ? &*order_ : nullptr; }
+  [[nodiscard]] bool sorts_again() const { return SortsNearestAgain(query_, order()); }
+  [[nodiscard]] size_t wanted() const { return limit_ == 0 ? 0 : offset_ + limit_; }
+  [[nodiscard]] size_t most_matches() const {
+    return query_.nearest ? query_.nearest->count : SIZE_MAX;
+  }
+  [[nodiscard]] size_t RowsForMerge() const {
+    return wanted() > 0 && sorts_again() ? most_matches() : std::min(wanted(), most_matches());
+  }
+  [[nodiscard]] size_t elements_of_hit() const {
+    return 1 + (shows_scores_ ? 1 : 0) + (shows_content_ ? 1 : 0);
+  }
   [[nodiscard]] bool scores() const {
     return limit_ > 0 && (shows_scores_ || (!order_ && !query_.nearest));
   }
@@ -142,6 +158,58 @@ class SearchJob final : public Job {
         in.Fail("there are at most " + std::to_string(kMaxColumns) + " properties");
     }
     return in.ok() ? error : in.error();
+  }
+
+  void BeginPage(size_t matches, size_t hits, resp::Reply& reply) const {
+    if (IsResp3(reply)) return BeginResults(matches, hits, reply);
+    reply.Array(1 + elements_of_hit() * hits);
+    reply.Integer(static_cast<int64_t>(matches));
+  }
+
+  void ReplyHit(const Ranking::Hit& hit, resp::Reply& reply, Slice& slice) {
+    const auto label = [&reply](std::string_view name) {
+      if (IsResp3(reply)) reply.Simple(name);
+    };
+    if (IsResp3(reply)) reply.Map(elements_of_hit() + 1);
+    label("id");
+    reply.Bulk(hit.key);
+    if (shows_scores_) label("score");
+    if (shows_scores_) reply.Double(hit.score);
+    if (shows_content_) label("extra_attributes");
+    if (shows_content_) ReplyContent(hit, reply, slice);
+    label("values");
+    if (IsResp3(reply)) reply.Array(0);
+  }
+
+  // A row has the hit as the client gets it, behind the value of a second order.
+  void ReplyPart(Call& call, std::span<const Ranking::Hit* const> best, Slice& slice) {
+    PartWriter part(call, ranking_->matches());
+    for (const Ranking::Hit* const hit : best) {
+      if (!slice.HasRoomFor(part.size()) || !slice.AllowsResultsOf(part.size())) return;
+      NoteMatchIsRead(call, hit->key);
+      std::string rest;
+      resp::Reply reply = call.reply.To(&rest);
+      if (sorts_again()) {
+        Loader loader(*index_, hit->row, hit->score, ranking_->matcher(), /*as_arrays=*/false,
+                      slice);
+        PutValue(rest, loader.SortValue(order_->property));
+      }
+      ReplyHit(*hit, reply, slice);
+      if (reply.too_large()) return call.reply.Refuse();
+      part.Add({hit->value, hit->key, rest});
+    }
+    part.Reply(call.reply);
+  }
+
+  void SortAgain(std::vector<PartRow>& rows) const {
+    for (PartRow& row : rows) {
+      Reader in(row.rest);
+      row.rank = GetValue(in);
+      row.rest = in.Take(in.remaining());
+    }
+    std::ranges::sort(rows, [this](const PartRow& a, const PartRow& b) {
+      return ComesFirst(a, b, order_->descends);
+    });
   }
 
   void ReplyContent(const Ranking::Hit& hit, resp::Reply& reply, Slice& slice) {

@@ -9,6 +9,9 @@ std::span<const CommandRow> DefinitionCommands();  // definition_commands.cc
 std::span<const CommandRow> IndexInfoCommands();   // info_commands.cc
 std::span<const CommandRow> QueryCommands();       // search_command.cc
 std::span<const CommandRow> AggregateCommands();   // aggregate_commands.cc
+// The forms of some of these in one of several shards. Clients cannot name them.
+std::span<const CommandRow> PartCommands();  // shards.cc
+void DeleteDocumentsOfShard(Call& call);     // definition_commands.cc
 
 inline constexpr CommandTable kTables[] = {DefinitionCommands, IndexInfoCommands, QueryCommands,
                                            AggregateCommands};

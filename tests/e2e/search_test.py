@@ -13,7 +13,6 @@ import unittest
 from pathlib import Path
 
 from kvorum_cluster import Cluster, ReplyError, wait_until
-from kvorum_groups import Groups
 
 SERVER = os.path.abspath(sys.argv.pop(1))
 CREATE = ("FT.CREATE", "i", "ON", "HASH", "PREFIX", "1", "d e:", "STOPWORDS", "0", "SCHEMA", "t", "TEXT", "WEIGHT", "2",
@@ -153,20 +152,10 @@ class Search(unittest.TestCase):
         self.assertEqual(printed_commands(tool("export", folder / "backup", folder / "dump.rdb")), commands)
         client("FLUSHALL")
         self.assertEqual(printed_commands(tool("undo-flush", address, "--yes")), commands)
-        part = ("restore", folder / "backup", folder / "part", 1, "--slots", "0-99", "--shard", "1" * 16)
-        self.assertIn("search indexes", tool(*part, status=1))
         restored = self.enterContext(Cluster(SERVER, nodes=1, start=False))
         tool("restore", folder / "backup", restored.nodes[1].dir, 1)
         restored.start_all()
         self.assertEqual(self.connect(restored)("FT.SEARCH", "a", "the @c:{y0}", "LIMIT", 0, 0), [500])
-
-    def test_an_index_and_several_shards_exclude_each_other(self):
-        cluster = self.enterContext(Groups(SERVER, first=2, size=1))
-        near, _ = cluster.settle(2)
-        self.refused("several shards", self.connect(cluster, near), *CREATE)
-        client = self.connect(self.enterContext(Cluster(SERVER)))
-        client(*CREATE)
-        self.refused("search index", client, "RAFT", "DIVIDE", 3, "KEYS", "50%")
 
 
 if __name__ == "__main__":

@@ -22,6 +22,7 @@ constexpr Command kGet{.slots = {.slot = 7}};
 constexpr Command kRename{.slots = {.slot = 7, .several = true}, .writes = true};
 constexpr Command kMget{.slots = {.slot = 7, .several = true}, .splittable = true};
 constexpr Command kDbSize{.slots = {.whole_database = true}};
+constexpr Command kQuery{.search = store::search::Spread::kQuery};
 constexpr Command kFlushAll{.slots = {.keyless_write = true, .whole_database = true},
                             .writes = true};
 
@@ -40,7 +41,8 @@ constexpr Ownership kElsewhere =
 
 // An error is named by its first word, or by the setting that it suggests.
 std::string RouteName(const Route& route) {
-  constexpr std::array kNames{"local", "wait", "moved", "relay", "lane", "split", "all", "back"};
+  constexpr std::array kNames{"local", "wait", "moved",  "relay", "lane",
+                              "split", "all",  "search", "back"};
   const auto* const error = std::get_if<Error>(&route);
   if (error == nullptr) return kNames.at(route.index());
   const size_t setting = error->text.find("proxy-split-");
@@ -90,6 +92,10 @@ TEST(SlotRoutes, WithDefaultSettings) {
       {With(kDbSize, &Command::form, Command::Form::kExec), kSharded, "local ERR local local ERR"},
       {kFlushAll, kSharded, "local proxy-split-commands local local ERR"},
       {{.asks_all_shards = true}, kSharded, "local all local local local"},
+      {kQuery, {}, all_local},
+      {kQuery, kSharded, "search search back wait wait"},
+      {With(kQuery, &Command::form, Command::Form::kQueued), kSharded, "ERR ERR ERR ERR ERR"},
+      {{.search = store::search::Spread::kCursor}, kSharded, "search search local local local"},
   };
   for (const auto& row : rows)
     EXPECT_EQ(RoutesOf(row.command, row.ownership), row.routes) << "row " << &row - rows;

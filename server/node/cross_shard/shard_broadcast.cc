@@ -11,6 +11,7 @@
 #include "store/command/opcode.h"
 #include "store/entry/exec.h"
 #include "store/entry/import.h"
+#include "store/search/shards.h"
 
 namespace kvorum::server {
 namespace {
@@ -37,7 +38,7 @@ class ShardBroadcast::Change {
         request_(Own(request)),
         elsewhere_(elsewhere) {
     const bool has_stamp = row.Has(store::kFlagChangesUsers) || &row == &store::ExecRow() ||
-                           SharedFormOf(row) != nullptr;
+                           SharedFormOf(row) != nullptr || store::search::ChangesDefinitions(row);
     if (has_stamp && AllKeepStamps(owner.around_.machine(), groups_)) Pull();
     if (store::IsReplicaOf(row) && request.argv.size() > 2) AskForReadiness();
   }
@@ -175,13 +176,13 @@ bool ShardBroadcast::IsFor(const Session& session, const Request& request,
                            const store::CommandRow& row) const {
   if (LogsInElsewhere(session.source) || session.login.name.empty()) return false;
   if (row.Has(store::kFlagChangesUsers)) return row.opcode != store::Opcode::kAclSave;
-  if (store::IsReplicaOf(row)) return true;
+  if (store::IsReplicaOf(row) || store::search::ChangesDefinitions(row)) return true;
   if (&row == &store::ExecRow()) {
     // The change of any other transaction spreads by itself, a moment after the reply.
     if (session.blocked != nullptr || session.tracking != nullptr) return false;
     bool changes = store::MayChangeUsers(row, request.argv);
     store::ForEachCommandIn(row, request.argv, [&](const store::CommandRow& step, store::Argv) {
-      changes |= SharedFormOf(step) != nullptr;
+      changes |= SharedFormOf(step) != nullptr || store::search::ChangesDefinitions(step);
     });
     return changes && AllKeepStamps(around_.machine(), groups_);
   }
@@ -210,16 +211,22 @@ uint64_t ShardBroadcast::AgreedTime() const {
 Verdict ShardBroadcast::Run(Session& session, const Request& request, const store::CommandRow& row,
                             bool elsewhere) {
   if (session.Owed()) return sessions_.Stalled(session, Stall::kOrder);
-  const Config& config = around_.config();
-  const Micros patience =
-      (2 * Micros{config.election_park_timeout_ms} + config.indoubt_timeout_ms) * 1000;
-  const auto change = std::make_shared<Change>(*this, session, request, row, elsewhere);
-  waits_.Begin(session, WithoutArguments(request), around_.now().boot_us + patience,
-               [change](resp::Reply& reply, bool last) {
-                 return change->Advance(reply, last) ? Wait::Answer::kReplied
-                                                     : Wait::Answer::kNotYet;
-               });
+  waits_.Begin(session, WithoutArguments(request), around_.now().boot_us + PatienceUs(),
+               Begin(session, request, row, elsewhere));
   return Verdict::kDone;
+}
+
+Wait::Check ShardBroadcast::Begin(Session& session, const Request& request,
+                                  const store::CommandRow& row, bool elsewhere) {
+  const auto change = std::make_shared<Change>(*this, session, request, row, elsewhere);
+  return [change](resp::Reply& reply, bool last) {
+    return change->Advance(reply, last) ? Wait::Answer::kReplied : Wait::Answer::kNotYet;
+  };
+}
+
+Micros ShardBroadcast::PatienceUs() const {
+  const Config& config = around_.config();
+  return (2 * Micros{config.election_park_timeout_ms} + config.indoubt_timeout_ms) * 1000;
 }
 
 }  // namespace kvorum::server

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Makes a change of users, settings, functions or scripts in every shard.
+// Makes a change of users, settings, functions, scripts or indexes in every shard.
 //
 //   1. Pull the changes that this shard lacks (server/node/cross_shard/metadata_sync.h).
 //   2. Run the command in this shard, which stamps it.
@@ -35,6 +35,10 @@ class ShardBroadcast {
   // `elsewhere`: its keys are in another shard.
   Verdict Run(Session& session, const Request& request, const store::CommandRow& row,
               bool elsewhere);
+  // The same as a step of another wait, which must last for this time at most.
+  [[nodiscard]] Wait::Check Begin(Session& session, const Request& request,
+                                  const store::CommandRow& row, bool elsewhere);
+  [[nodiscard]] Micros PatienceUs() const;
 
  private:
   class Change;

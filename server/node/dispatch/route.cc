@@ -31,6 +31,12 @@ Route AmongShards(const Command& command, const Client& client, const Config& co
   // Both shards inherit the state at the start of a split. A later FLUSHALL would miss one of them.
   const bool for_both = use.several || use.keyless_write || use.whole_database;
   if ((ownership.is_changing && for_both) || ownership.is_leaving) return Wait();
+  if (command.search != store::search::Spread::kNone) {
+    if (command.InTransaction()) return Error{std::string(store::search::kErrShardsInTransaction)};
+    if (IsOwnClient(client.source)) return Search();
+    // The client's node has not heard of the split yet.
+    if (command.search != store::search::Spread::kCursor) return Wait();
+  }
   const bool is_part = client.only_shard || client.is_fenced;
   if (use.whole_database && client.port == PortKind::kProxy && !is_part)
     return ForWholeDatabase(command, client, config, ownership.coverage);

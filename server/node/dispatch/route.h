@@ -12,6 +12,7 @@
 #include "server/node/session/session.h"
 #include "server/node/topology/slot_owner.h"
 #include "store/entry/slot_use.h"
+#include "store/search/shards.h"
 
 namespace kvorum::server::route {
 
@@ -29,6 +30,7 @@ struct Command {
   bool splittable = false;       // into one part for each of its slots
   bool asks_all_shards = false;  // SCRIPT EXISTS, XCAPTURES
   bool merges_metadata = false;  // a restored shard does that before it serves
+  store::search::Spread search = store::search::Spread::kNone;
 
   [[nodiscard]] bool InTransaction() const { return form == Form::kQueued || form == Form::kExec; }
 };
@@ -75,12 +77,13 @@ struct Lane {
 };
 struct Split {};
 struct AllShards {};
+struct Search {};          // server/node/cross_shard/search_fan_out.h
 struct ReturnToSender {};  // the node that has forwarded or relayed the command
 struct Error {
   std::string text;
 };
-using Route =
-    std::variant<Local, Wait, Redirect, Relay, Lane, Split, AllShards, ReturnToSender, Error>;
+using Route = std::variant<Local, Wait, Redirect, Relay, Lane, Split, AllShards, Search,
+                           ReturnToSender, Error>;
 
 [[nodiscard]] Route Choose(const Command& command, const Client& client, const Config& config,
                            const Ownership& ownership);

@@ -8,6 +8,7 @@
 #include "server/node/cross_shard/lane_plans.h"
 #include "server/node/cross_shard/relay.h"
 #include "server/node/cross_shard/relay_host.h"
+#include "server/node/cross_shard/search_fan_out.h"
 #include "server/node/cross_shard/shard_broadcast.h"
 #include "server/node/dispatch/router.h"
 #include "server/node/execute/blocked_clients.h"
@@ -18,6 +19,7 @@
 #include "store/command/call.h"
 #include "store/command/opcode.h"
 #include "store/entry/exec.h"
+#include "store/search/shards.h"
 
 namespace kvorum::server {
 namespace {
@@ -42,6 +44,7 @@ route::Command RouteCommandOf(const Session& session, const Request& request,
   command.splittable = command.slots.several && session.IsStandalone() &&
                        (is_exec ? IsSplittableTransaction(request.argv) : SplitsBySlot(row));
   command.asks_all_shards = !command.slots.slot && AsksAllShards(row);
+  command.search = store::search::SpreadOf(row, request.argv);
   return command;
 }
 
@@ -82,7 +85,9 @@ void SlotGate::NoteRisks(Session& session, const Request& request, const store::
                          const route::Command& command) {
   if (!command.needs_shard) return;
   const bool queued = command.form == route::Command::Form::kQueued;
-  const bool whole = row.Has(store::kFlagWholeDatabase);
+  const bool searches = command.search != store::search::Spread::kNone;
+  const bool whole = (searches && queued) || (row.Has(store::kFlagWholeDatabase) &&
+                                              !store::search::ChangesDefinitions(row));
   const bool on_proxy_port = session.kind == PortKind::kProxy;
   // A transaction for another shard cannot hold a command that the client's node executes.
   const bool breaks = row.Has(store::kFlagOneGroup) ||
@@ -166,6 +171,15 @@ struct SlotGate::Actions {
   }
   Outcome operator()(route::Split /*route*/) const { return Spread(/*by_shard=*/false); }
   Outcome operator()(route::AllShards /*route*/) const { return Spread(/*by_shard=*/true); }
+  Outcome operator()(route::Search /*route*/) const {
+    // An older release would close the link at the opcode of a part.
+    const std::string error = gate.groups_.LevelRefusal(row.level);
+    if (error.empty()) return gate.ways_.search.Run(session, request, row);
+    if (!gate.around_.member().KnowsFeatureLevel())
+      return gate.router_.AwaitEntry(session, request);
+    if (gate.ownership_.ForAllShards() == Coverage::kUnknown) return Park({ParkCause::Kind::kSlot});
+    return gate.router_.Refuse(session, request, error);
+  }
   Outcome operator()(route::ReturnToSender /*route*/) const {
     if (IsBoundToTerm(session.source)) {
       gate.ways_.guests.SendBack(session, request.sequence, floor);

@@ -25,6 +25,7 @@ class Neighbours;
 class Relay;
 class RelayHost;
 class Router;
+class SearchFanOut;
 class ShardBroadcast;
 class ShardMapCache;
 class SplitRisks;
@@ -41,6 +42,7 @@ class SlotGate {
     Fences& fences;
     Lanes& lanes;
     ShardBroadcast& broadcast;
+    SearchFanOut& search;
   };
 
   SlotGate(Surroundings& around, const SlotOwnership& ownership, Statistics& stats,

@@ -12,6 +12,7 @@
 #include "store/command/opcode.h"
 #include "store/entry/slot_use.h"
 #include "store/keyspace/function_libraries.h"
+#include "store/search/shards.h"
 
 namespace kvorum::server {
 
@@ -233,7 +234,8 @@ bool Reads::LostItsSlot(const Session& session, const store::CommandRow& row,
   store::SlotUse use;
   use.Add(row, argv);
   return use.several || (use.slot && !ownership_.ForExecution(*use.slot)) ||
-         (use.whole_database && session.IsStandalone());
+         (use.whole_database && session.IsStandalone()) ||
+         store::search::SpreadOf(row, argv) == store::search::Spread::kQuery;
 }
 
 // ---- reads at the head --------------------------------------------------------------------------

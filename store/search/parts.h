@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A shard's part of a query in a cluster with several shards (docs/formats/search-parts.md).
+//
+// Nodes send a query in a second form, which has an opcode and more arguments: some parts, and
+// their number. Without parts, the reply is this shard's part. With parts, it is the client's
+// reply, merged from them.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/coding.h"
+#include "store/command/call.h"
+#include "store/search/table.h"
+
+namespace kvorum::store::search {
+
+struct Form {
+  Argv request;  // the client's
+  Argv parts{};
+  bool makes_part = false;
+};
+[[nodiscard]] Form FormOf(const Call& call);
+
+// Whether the parts were made with this shard's present definition of the request's index.
+[[nodiscard]] bool HasDefinitionOf(const Call& call, Argv parts);
+
+void PutValue(std::string& out, const Value& value);
+[[nodiscard]] Value GetValue(Reader& in);
+void PutTuple(std::string& out, const Tuple& tuple);
+[[nodiscard]] Tuple GetTuple(Reader& in, size_t columns);
+
+// The rows of a part are ordered by their ranks, and then by their keys.
+struct PartRow {
+  Value rank;
+  std::string_view key;
+  std::string_view rest;
+};
+[[nodiscard]] bool ComesFirst(const PartRow& a, const PartRow& b, bool descends);
+
+class PartWriter {
+ public:
+  // Names the definition and the slots of this moment.
+  explicit PartWriter(const Call& call, uint64_t matches = 0);
+
+  void Add(const PartRow& row);
+  [[nodiscard]] size_t size() const { return bytes_.size(); }
+  void Reply(resp::Reply& reply) const;
+
+ private:
+  bool has_closed_slots_;
+  std::string bytes_;
+};
+
+// Reads the rows of all parts in their common order. It keeps no view of the parts, because a
+// request may move between two slices.
+class PartMerger {
+ public:
+  explicit PartMerger(Argv parts, bool descends = false);
+
+  [[nodiscard]] uint64_t matches() const { return matches_; }
+  std::optional<PartRow> Next(Argv parts);
+
+ private:
+  bool descends_;
+  uint64_t matches_ = 0;
+  std::vector<size_t> unread_;  // the bytes at the end of each part
+};
+
+}  // namespace kvorum::store::search

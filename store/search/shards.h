@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What a node must know to run FT.* commands in several shards
+// (server/node/cross_shard/search_fan_out.h).
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+
+#include "store/command/command.h"
+
+namespace kvorum::store::search {
+
+// What a client's request needs of all shards.
+enum class Spread : uint8_t {
+  kNone,
+  kQuery,     // a part of each (store/search/parts.h)
+  kCursor,    // the reply of the one that has the cursor
+  kDeletion,  // FT.DROPINDEX with DD
+};
+[[nodiscard]] Spread SpreadOf(const CommandRow& row, Argv argv);
+// Such a change gets a stamp (store/keyspace/stamped_indexes.h).
+[[nodiscard]] bool ChangesDefinitions(const CommandRow& row);
+
+// For kQuery and kDeletion: the form of the request whose reply is a part. That of a deletion keeps
+// the definition. With this word in place of DD, it deletes nothing.
+[[nodiscard]] Opcode PartFormOf(const CommandRow& row);
+inline constexpr std::string_view kOnlyCheck = "CHECK";
+
+// Whether the parts have one definition, and each slot exactly once.
+[[nodiscard]] bool PartsAgree(Argv parts);
+
+// Of all parts of a query. They must fit into one request.
+inline constexpr size_t kMaxPartsBytes = size_t{512} << 20;
+inline constexpr std::string_view kErrPartsTooLarge =
+    "ERR the shards' results exceed 512 MiB: ask for fewer results or properties";
+inline constexpr std::string_view kErrPartsDiffer =
+    "TRYAGAIN the shards do not agree on their slots or on the definition of the index";
+inline constexpr std::string_view kErrShardsInTransaction =
+    "ERR this cluster has several shards, and a transaction covers only one: send the command "
+    "outside of MULTI";
+inline constexpr std::string_view kErrNoCursor = "Cursor not found";
+
+}  // namespace kvorum::store::search
