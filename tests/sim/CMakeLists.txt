@@ -39,7 +39,7 @@ if(KVORUM_SCENARIOS)
     SOURCES
       audience.cc scenario.cc scenarios_clients.cc scenarios_distance.cc scenarios_elections.cc
       scenarios_groups.cc scenarios_leases.cc scenarios_log.cc scenarios_membership.cc
-      scenarios_capture.cc scenarios_search.cc scenarios_subscribers.cc
+      scenarios_capture.cc scenarios_search.cc scenarios_subscribers.cc search_twin.cc
       scenarios_migration.cc scenarios_pipelines.cc scenarios_reads.cc scenarios_replicas.cc
       scenarios_replication.cc scenarios_shards.cc scenarios_slow.cc scenarios_snapshots.cc
       scenarios_storage.cc scenarios_time.cc scenarios_timeouts.cc scenarios_upgrades.cc
@@ -70,6 +70,8 @@ if(KVORUM_SCENARIOS)
   kvorum_seeded_test(sim_memory_ceiling SEEDS 15 ${sim} --scenario 281)
   kvorum_seeded_test(sim_capture SEEDS 100 ${sim} --scenario 295)
   kvorum_seeded_test(sim_search SEEDS 40 ${sim} --scenario 306)
+  kvorum_seeded_test(sim_search_shards SEEDS 50 ${sim} --scenario 309)
+  kvorum_seeded_test(sim_search_shard_faults SEEDS 15 ${sim} --scenario 310)
   kvorum_seeded_test(sim_subscribers SEEDS 60 ${sim} --scenario 300)
 endif()
 

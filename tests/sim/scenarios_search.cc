@@ -5,10 +5,14 @@
 #include <deque>
 
 #include "resp/reply_reader.h"
+#include "server/config/cluster_id.h"
+#include "store/keyspace/migration_state.h"
 #include "store/search/engine.h"
 #include "tests/model/model.h"
+#include "tests/sim/operator.h"
 #include "tests/sim/roaming_client.h"
 #include "tests/sim/scenario.h"
+#include "tests/sim/search_twin.h"
 
 namespace kvorum::sim {
 namespace {
@@ -138,11 +142,156 @@ void APipelineKeepsItsOrder(Lab& lab) {
   }
 }
 
+// Changes the layout at random, without a fault. So each query must get the right reply.
+class Reshaping {
+ public:
+  explicit Reshaping(Lab& lab) : lab_(lab), twin_(lab, /*has_faults=*/false) {}
+
+  void Run() {
+    for (int round = 0; round < 10 && !lab_.failed(); ++round) {
+      const Branch shard = AnyShard();
+      if (shards_.size() < 3) {
+        Split(shard);
+      } else if (lab_.rng.OneIn(1, 4)) {
+        twin_.ChangeDefinitions();
+      } else if (lab_.rng.OneIn(1, 5)) {
+        Retire(shard);
+        if (lab_.rng.OneIn(1, 3)) Retire(AnyShard());
+      } else if (!SlotsOf(shard).empty()) {
+        Move(shard, SomeOf(SlotsOf(shard)));
+      }
+      lab_.Run(lab_.Random(0, 30'000));
+    }
+    twin_.AwaitReplies();
+    lab_.Expect(twin_.answers() > 100, "many answers, not " + std::to_string(twin_.answers()));
+  }
+
+  // A new node is on the first shard's branch until it has joined another.
+  void ReplaceTheFirstShard() {
+    Split(Branch());
+    Retire(Branch());
+    Split(shards_.front());
+    lab_.Run(500'000);
+    for (const NodeId id : lab_.world().Members(shards_.back()).Members()) {
+      const std::string reply = Tell(lab_, id, "ACL SETUSER app on");
+      lab_.Expect(reply == "+OK\r\n", "a change reaches all shards, not " + reply);
+    }
+  }
+
+ private:
+  Branch AnyShard() { return shards_[lab_.rng.Below(shards_.size())]; }
+  NodeId Leader(Branch shard) {
+    lab_.Expect(lab_.Until([&] { return lab_.world().Leader(shard) != NodeId(); }, kAnswerUs),
+                "a leader");
+    return std::max(lab_.world().Leader(shard), NodeId(1));
+  }
+  const store::Machine& MachineOf(Branch shard) {
+    return lab_.node(Leader(shard)).node().machine();
+  }
+  SlotSet SlotsOf(Branch shard) { return MachineOf(shard).group().own.slots; }
+  SlotRange SomeOf(const SlotSet& slots) {
+    SlotRange range = slots.ranges[lab_.rng.Below(slots.ranges.size())];
+    const auto spared = static_cast<uint16_t>(range.size() / 2);
+    lab_.rng.OneIn(1, 2) ? range.first += spared : range.last -= spared;
+    return range;
+  }
+  static std::string WordsOf(SlotRange range) {
+    return std::to_string(range.first) + " " + std::to_string(range.last);
+  }
+
+  // Other shards may not have heard of the last change yet.
+  void Order(Branch shard, const std::string& line) {
+    std::string reply;
+    for (int i = 0; i < 100 && reply != "+OK\r\n" && !lab_.failed(); ++i) {
+      if (i > 0) lab_.Run(20'000);
+      reply = Tell(lab_, Leader(shard), line);
+    }
+    lab_.Expect(reply == "+OK\r\n", line + " is done, not: " + reply);
+  }
+
+  void Split(Branch shard) {
+    std::vector<NodeId> founders(lab_.rng.OneIn(1, 2) ? 1 : 3);
+    std::string line = "RAFT SPLIT";
+    for (NodeId& id : founders) {
+      id = lab_.world().AddNode(shard);
+      twin_.Avoid(id);
+      lab_.Start(id);
+      Order(shard, AddLine(id) + " LEARNER");
+      line += " " + std::to_string(id.value());
+    }
+    lab_.Run(100'000);
+    for (const NodeId id : founders) twin_.Admit(id);
+    const SlotSet slots = SlotsOf(shard);
+    const bool is_empty = slots.size() < 2 || lab_.rng.OneIn(1, 3);
+    Order(shard, line + (is_empty ? " EMPTY" : " SLOTS " + WordsOf(SomeOf(slots))) + " FORCE");
+    const auto branch = [&] { return lab_.node(founders[0]).node().machine().group().own.branch; };
+    lab_.Expect(lab_.Until([&] { return branch() != shard; }, kAnswerUs), "a new shard");
+    shards_.push_back(branch());
+  }
+
+  void Move(Branch source, SlotRange range) {
+    Branch target = source;
+    while (target == source) target = AnyShard();
+    const uint64_t cluster = server::ClusterIdOf(lab_.node(NodeId(1)).config());
+    Order(source, "CLUSTER MIGRATESLOTS SLOTSRANGE " + WordsOf(range) + " NODE " +
+                      ClusterNodeName(cluster, Leader(target)));
+    const auto moves = [&] {
+      return MachineOf(source).migration().active() || MachineOf(target).migration().active();
+    };
+    for (int i = 0; i < 1000 && moves() && !lab_.failed(); ++i) {
+      if (lab_.rng.OneIn(1, 3)) twin_.WriteSomething();
+      lab_.Run(lab_.Random(0, 10'000));
+    }
+    lab_.Expect(SlotsOf(target).Contains(range), "the slots move");
+  }
+
+  void Retire(Branch shard) {
+    for (const SlotRange range : SlotsOf(shard).ranges) Move(shard, range);
+    for (const NodeId id : lab_.world().Members(shard).Members()) twin_.Avoid(id);
+    Order(shard, "RAFT RETIRE");
+    std::erase(shards_, shard);
+  }
+
+  Lab& lab_;
+  SearchTwin twin_;
+  std::vector<Branch> shards_{Branch()};
+};
+
+void ShardsAnswerLikeOneMachine(Lab& lab) {
+  lab.Begin();
+  Reshaping(lab).Run();
+}
+
+void NewNodesForgetARetiredFirstShard(Lab& lab) {
+  lab.Begin();
+  Reshaping(lab).ReplaceTheFirstShard();
+}
+
+void ShardsAnswerRightOrFail(Lab& lab) {
+  lab.plan.migrates = true;
+  lab.Begin();
+  SearchTwin twin(lab, /*has_faults=*/true);
+  lab.world().growth().KeepMigrating();
+  for (int round = 0; round < 12 && !lab.failed(); ++round) {
+    if (round % 4 == 0) lab.world().growth().Begin();
+    lab.Run(lab.Random(0, 400'000));
+    twin.WriteSomething();
+  }
+  lab.world().growth().Stop();
+  lab.Expect(twin.answers() > 20, "many answers, not " + std::to_string(twin.answers()));
+}
+
 constexpr Scenario kScenarios[] = {
     {306, "queries are linearizable while nodes fail and drop their indexes",
      QueriesAreLinearizable},
     {307, "no query finds an expired document", NoQueryFindsAnExpiredDocument},
     {308, "a pipeline of queries and writes keeps its order", APipelineKeepsItsOrder},
+    {309, "shards answer queries like one machine through splits, migrations and retirement",
+     ShardsAnswerLikeOneMachine},
+    {310, "the same in random runs with faults, where a query may also get an error",
+     ShardsAnswerRightOrFail},
+    {311, "a node that joins after the first shard has retired does not wait for it",
+     NewNodesForgetARetiredFirstShard},
 };
 
 }  // namespace

@@ -21,7 +21,8 @@ class Talker {
   // Gets "" if the connection has ended. A subscriber goes on getting its messages.
   using Hear = std::function<void(const std::string& reply)>;
 
-  Talker(Lab& lab, NodeId at) : lab_(lab), at_(at) {
+  Talker(Lab& lab, NodeId at, server::PortKind port = server::PortKind::kProxy)
+      : lab_(lab), at_(at) {
     const std::weak_ptr<State> state = state_;
     const auto tell = [state](const std::string& bytes) {
       const std::shared_ptr<State> alive = state.lock();
@@ -29,11 +30,14 @@ class Talker {
       alive->closed |= bytes.empty();
       if (const Hear hear = alive->hear) hear(bytes);
     };
-    connection_ = lab.node(at).Connect(server::PortKind::kProxy, tell, [tell] { tell(""); });
+    connection_ = lab.node(at).Connect(port, tell, [tell] { tell(""); });
     state_->closed = connection_ == 0;
   }
 
   [[nodiscard]] bool closed() const { return state_->closed; }
+  void Close() {
+    if (!std::exchange(state_->closed, true)) lab_.node(at_).Disconnect(connection_);
+  }
   // Does nothing if the connection has ended.
   void Say(const Words& words, Hear hear) {
     if (closed()) return;

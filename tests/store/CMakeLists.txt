@@ -66,6 +66,7 @@ kvorum_test(store_test
     json_model_test.cc
     modules_test.cc
     search_model_test.cc
+    search_shards_test.cc
     search_test.cc
     stored_bytes_test.cc
     types_test.cc

@@ -1,0 +1,238 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The state machine's side of search in several shards: stamped definitions, rows that leave with
+// their slots, and parts.
+#include "resp/reply_reader.h"
+#include "store/command/families.h"
+#include "store/command/opcode.h"
+#include "store/keyspace/group_state.h"
+#include "store/keyspace/index_definitions.h"
+#include "store/merge_shared.h"
+#include "store/search/engine.h"
+#include "store/search/shards.h"
+#include "store/search/status.h"
+#include "tests/store/fixture.h"
+
+namespace kvorum::store::search {
+namespace {
+
+constexpr SlotRange kLower{0, 8191};  // with the tag {b}
+constexpr SlotRange kUpper{8192, kLastHashSlot};
+
+GroupRecord ShardWith(uint64_t branch, uint64_t epoch, SlotRange slots) {
+  return {.branch = Branch(branch),
+          .epoch = epoch,
+          .slots = SlotSet::Of(slots),
+          .members = {{NodeId(branch + 1), ""}}};
+}
+
+void BeginSplit(Store& store) { store.ApplyGroup(ShardWith(0, 0, {}), ShardWith(1, 0, kUpper)); }
+void EndSplit(Store& store) { store.ApplyGroup(ShardWith(0, 1, kLower)); }
+
+// As in a cluster that begins with two shards, or was restored onto them.
+void Place(Store& store, uint64_t branch) {
+  store.ApplyGroup(ShardWith(branch, 1, branch == 0 ? kLower : kUpper));
+  store.Log(Opcode::kMergeShared, MergeCommand({}));
+}
+
+void Exchange(Store& a, Store& b) {
+  a.Log(Opcode::kMergeShared, MergeCommand(b.machine().shared_changes()));
+  b.Log(Opcode::kMergeShared, MergeCommand(a.machine().shared_changes()));
+  EXPECT_EQ(a.machine().shared_changes().Hashes(), b.machine().shared_changes().Hashes());
+}
+
+std::string DefinitionsOf(Store& store) {
+  std::string text;
+  for (const Words& command : store.machine().indexes().Commands()) {
+    for (const std::string& word : command) text += word + " ";
+    text.back() = ';';
+  }
+  return text;
+}
+
+std::string InForm(Store& store, Words words, const Words& parts = {}) {
+  const Opcode form = PartFormOf(*StoreIndex().Find(words[0]));
+  words.insert(words.end(), parts.begin(), parts.end());
+  words.push_back(std::to_string(parts.size()));
+  std::string bytes;
+  resp::Reply reply(&bytes);
+  std::unique_ptr<SlicedRead> read;
+  while (bytes.empty()) {
+    store.machine().Read(*StoreIndex().Find(form),
+                         std::vector<std::string_view>(words.begin(), words.end()), 0, store.now(),
+                         reply, nullptr, nullptr, {.sliced = &read});
+  }
+  return parts.empty() ? std::string(resp::ReplyView(bytes).Text()) : bytes;
+}
+
+bool Agree(const Words& parts) {
+  return PartsAgree(std::vector<std::string_view>(parts.begin(), parts.end()));
+}
+
+TEST(StampedIndexes, RandomChangesConverge) {
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
+    Rng rng(seed);
+    std::array<Store, 2> shards;
+    for (const uint64_t branch : {0U, 1U}) Place(shards[branch], branch);
+    const auto name = [&rng] { return std::string(1, "abcd"[rng.Below(4)]); };
+    for (int step = 0; step < 60; ++step) {
+      Store& shard = shards[rng.Below(2)];
+      shard.Advance(rng.Between(0, 2));
+      const std::string field = "f" + std::to_string(step);
+      const Words commands[] = {{"FT.CREATE", name(), "SCHEMA", field, "TAG"},
+                                {"FT.ALTER", name(), "SCHEMA", "ADD", field, "TAG"},
+                                {"FT.DROPINDEX", name()},
+                                {"FT.ALIASUPDATE", name(), name()},
+                                {"FT.ALIASDEL", name()}};
+      shard.Run(commands[rng.Below(std::size(commands))]);
+      const std::string own = DefinitionsOf(shard);
+      shard.Log(Opcode::kMergeShared, MergeCommand({}));
+      ASSERT_EQ(DefinitionsOf(shard), own) << "the stamps give other definitions, seed " << seed;
+      if (rng.OneIn(3, 4)) continue;
+      Exchange(shards[0], shards[1]);
+      ASSERT_EQ(DefinitionsOf(shards[0]), DefinitionsOf(shards[1])) << "seed " << seed;
+    }
+    shards[0].Reload();
+  }
+}
+
+TEST(StampedIndexes, ABackupFromBeforeTheSplitBringsNoIndexBack) {
+  Store present;
+  Store restored;
+  for (Store* const store : {&present, &restored}) store->RunLine("FT.CREATE old SCHEMA n TAG");
+  present.RunLine("FT.DROPINDEX old");
+  present.RunLine("FT.CREATE new SCHEMA n TAG");
+  BeginSplit(present);
+  EndSplit(present);
+  Place(restored, 1);
+  Exchange(present, restored);
+  for (Store* const store : {&present, &restored})
+    EXPECT_EQ(DefinitionsOf(*store), "FT.CREATE new SCHEMA n TAG;");
+}
+
+TEST(StampedIndexes, ALaterStartDoesNotUndoAChangeInANewLayout) {
+  Store early;
+  Store late;
+  for (Store* const store : {&early, &late}) {
+    store->RunLine("FT.CREATE gone SCHEMA n TAG");
+    store->RunLine("FT.CREATE stays SCHEMA n TAG");
+  }
+  Place(early, 0);
+  early.RunLine("FT.DROPINDEX gone");
+  late.Advance(1000);
+  Place(late, 1);
+  const uint64_t serial = late.machine().search().all().at("stays").serial;
+  Exchange(early, late);
+  for (Store* const store : {&early, &late})
+    EXPECT_EQ(DefinitionsOf(*store), "FT.CREATE stays SCHEMA n TAG;");
+  EXPECT_EQ(late.machine().search().all().at("stays").serial, serial);
+}
+
+TEST(StampedIndexes, AShardBelowTheLevelKeepsThemForItsUpgrade) {
+  Store newer;
+  Store older({}, kModulesLevel - 1);
+  Place(newer, 0);
+  Place(older, 1);
+  newer.RunLine("FT.CREATE i SCHEMA n TAG");
+  Exchange(newer, older);
+  EXPECT_EQ(DefinitionsOf(older), "");
+  older.RaiseFeatureLevel(kModulesLevel);
+  EXPECT_EQ(DefinitionsOf(older), "FT.CREATE i SCHEMA n TAG;");
+}
+
+TEST(StampedIndexes, AChangeNeedsAStamp) {
+  Store store;
+  store.ApplyGroup(ShardWith(0, 1, kLower));
+  EXPECT_TRUE(store.Bytes({"FT.CREATE", "i", "SCHEMA", "n", "TAG"}).starts_with("-TRYAGAIN"));
+}
+
+TEST(StampedIndexes, AFlushOfTheLastShardIsStamped) {
+  Store store;
+  Place(store, 0);
+  store.RunLine("FT.CREATE i SCHEMA n TAG");
+  store.ApplyGroup(ShardWith(0, 2, {}));
+  store.RunLine("FLUSHALL");
+  store.Log(Opcode::kMergeShared, MergeCommand({}));
+  EXPECT_EQ(DefinitionsOf(store), "");
+}
+
+class SearchParts : public testing::Test {
+ protected:
+  // More than one entry sweeps, in one slot and in many.
+  static constexpr int kLeaving = 2 * kSweptPerEntry;
+
+  SearchParts() {
+    lower_.RunLine("FT.CREATE i SCHEMA c TAG");
+    lower_.RunLine("HSET {b} c stays");
+    for (int i = 0; i < kLeaving; ++i) lower_.RunLine("HSET {a}" + std::to_string(i) + " c leaves");
+    lower_.RunLine("HSET {d} c leaves");
+    lower_.RunLine("FT.SEARCH i *");  // ends the first backfill
+    upper_.RunLine("FT.CREATE i SCHEMA c TAG");
+    upper_.RunLine("HSET {a} c other");
+    Place(upper_, 1);
+    BeginSplit(lower_);
+  }
+
+  Words Merged(const Words& query) {
+    const Words parts{InForm(lower_, query), InForm(upper_, query)};
+    EXPECT_TRUE(Agree(parts));
+    return resp::ValuesIn(InForm(upper_, query, parts));
+  }
+
+  const Words search_{"FT.SEARCH", "i", "*", "NOCONTENT"};
+  Store lower_{{}, kFeatureLevel, Store::Seeds::kEqual};
+  Store upper_;
+};
+
+TEST_F(SearchParts, KeysThatAwaitTheSweepAreInNoPart) {
+  EndSplit(lower_);
+  const Words info = Merged({"FT.INFO", "i"});
+  EXPECT_EQ(*std::next(std::ranges::find(info, "num_docs")), "2");
+  EXPECT_EQ(Merged(search_), Words({"2", "{a}", "{b}"}));
+  EXPECT_EQ(Merged({"FT.TAGVALS", "i", "c"}), Words({"other", "stays"}));
+  EXPECT_GT(lower_.machine().KeyCount(0), size_t{kLeaving});
+}
+
+TEST_F(SearchParts, TheSweepRemovesRowsBeforeTheBackfillMeetsThem) {
+  EndSplit(lower_);
+  while (lower_.machine().group().sweeps()) lower_.Pulse();
+  EXPECT_EQ(SummaryOf(lower_.machine().search()).documents, 1U);
+  EXPECT_EQ(Merged(search_), Words({"2", "{a}", "{b}"}));
+}
+
+TEST_F(SearchParts, TheyMustHaveEachSlotOnce) {
+  const std::string upper = InForm(upper_, search_);
+  const std::string closed = InForm(lower_, search_);
+  EXPECT_FALSE(Agree({closed}));
+  EXPECT_FALSE(Agree({closed, upper}));
+  lower_.ApplyGroup(ShardWith(0, 0, {}));
+  const std::string all = InForm(lower_, search_);
+  EXPECT_TRUE(Agree({all}));
+  EXPECT_FALSE(Agree({all, upper}));
+  EXPECT_FALSE(Agree({upper}));
+  EXPECT_FALSE(Agree({all.substr(0, 9)}));
+}
+
+TEST_F(SearchParts, AShardThatHasClosedAllItsSlotsAddsNoRows) {
+  upper_.ApplyGroup(ShardWith(1, 2, {}));
+  EXPECT_TRUE(Agree({InForm(upper_, search_)}));
+  EXPECT_FALSE(Agree({InForm(lower_, search_), InForm(upper_, search_)}));
+}
+
+TEST_F(SearchParts, TheyMustHaveOneDefinition) {
+  EndSplit(lower_);
+  const Words before{InForm(lower_, search_), InForm(upper_, search_)};
+  upper_.RunLine("FT.ALTER i SCHEMA ADD n NUMERIC");
+  EXPECT_FALSE(Agree({before[0], InForm(upper_, search_)}));
+  EXPECT_EQ(resp::ReplyView(InForm(upper_, search_, before)).Text(), kErrPartsDiffer);
+}
+
+TEST_F(SearchParts, ARequestOfBeforeTheSplitGetsNoPartialResult) {
+  EndSplit(lower_);
+  for (const Words& words : {search_, {"FT.INFO", "i"}, {"FT.DROPINDEX", "i", "DD"}})
+    EXPECT_TRUE(lower_.Bytes(words).starts_with('-')) << words[0];
+  EXPECT_EQ(lower_.RunLine("EXISTS {b}"), "(integer) 1");
+}
+
+}  // namespace
+}  // namespace kvorum::store::search
