@@ -9,6 +9,7 @@ README.md in this folder says more.
 """
 import argparse
 import contextlib
+import itertools
 import os
 import re
 import shutil
@@ -25,6 +26,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "e2e"))
 from balanced_systems import BalancedKvorum, BalancedSystem, BalancedValkey  # noqa: E402
 from kvorum_cluster import Cluster  # noqa: E402
+from kvorum_groups import SLOTS, Groups  # noqa: E402
 from kvorum_tls import TlsCluster  # noqa: E402
 
 DEADLINE_S = 60
@@ -123,6 +125,10 @@ SEARCHING = {
     "redis-om-python": python("search_redis_om.py", "requirements-search.txt"),
     "redisvl": python("search_redisvl.py", "requirements-search.txt"),
 }
+# The settings that a program needs with several shards.
+SPLIT_COMMANDS = ("--proxy-split-commands", "yes")
+FOR_SHARDS = {"langchain-redis": SPLIT_COMMANDS, "redis-om-python": SPLIT_COMMANDS,
+              "langgraph": (*SPLIT_COMMANDS, "--proxy-split-transactions", "yes")}
 PROGRAMS = CLIENTS | LIBRARIES | BALANCED_ONLY | SEARCHING
 
 # These check that each command takes effect exactly once. No server can provide that on a connection that breaks
@@ -190,6 +196,24 @@ def run_client(command, mode, server):
         return verdict(code, lines)
 
 
+def run_on_shards(name: str, command: list[str], server: str) -> tuple[bool, str]:
+    """Runs one program on three shards. After READY, some slots go round all of them twice."""
+    with Groups(server, first=3, options=FOR_SHARDS.get(name, ())) as cluster:
+        leaders = cluster.settle(3)
+
+        def migrate() -> None:
+            for source, target in itertools.pairwise([*leaders, *leaders, leaders[0]]):
+                cluster.begin_migration(source, target, 0, SLOTS // 4)
+                if (job := cluster.await_job(source))["state"] != "success":
+                    raise RuntimeError(f"a migration has failed: {job}")
+                time.sleep(0.5)
+
+        follower = next(node for number, node in cluster.nodes.items() if number not in leaders)
+        good, what = verdict(*run_program([*command, "plain", str(follower.proxy_port)], migrate, BALANCED_DEADLINE_S,
+                                          stdin=subprocess.PIPE))
+        return good and what.endswith(" errors=0"), what
+
+
 def verdict(code: int, lines: list[str]) -> tuple[bool, str]:
     last = lines[-1] if lines else ""
     work = re.match(r"DONE \w+=(\d+)", last)
@@ -230,7 +254,7 @@ def run_redis_benchmark(port):
 
 def direct_modes(name: str) -> list[str]:
     if name not in CLIENTS:
-        return ["plain"] * (name in LIBRARIES or name in SEARCHING)
+        return ["plain"] * (name in LIBRARIES or name in SEARCHING) + ["shards"] * (name in SEARCHING)
     modes = ["cluster", "plain"] + ["sentinel"] * (name in BY_SENTINEL)
     return modes + [mode + "+tls" for mode in modes if name in WITH_TLS]
 
@@ -264,7 +288,8 @@ def main():
             direct = direct_modes(name) if arguments.server else []
             for mode in (mode for mode in direct + balanced_modes(name) if arguments.mode in mode):
                 system = BalancedKvorum(arguments.server) if arguments.server else BalancedValkey(arguments.valkey)
-                good, what = (run_client(command, mode, arguments.server) if mode in direct
+                good, what = (run_on_shards(name, command, arguments.server) if mode == "shards"
+                              else run_client(command, mode, arguments.server) if mode in direct
                               else run_balanced(name, command, mode, system))
                 failed += not good
                 print(f"{'ok' if good else 'FAILED':7} {name:16} {mode:16} {what}", flush=True)
