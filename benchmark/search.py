@@ -7,17 +7,24 @@ Both get the same documents and the same queries in turn, and the run fails if t
 counts. Queries return ten keys without their values. On Kvorum, a write's cost includes the Raft log.
 """
 import argparse
+import contextlib
 import itertools
+import os
 import random
 import select
 import struct
 import sys
+import tempfile
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any
 
 from peers import Client, ReplyError, System, ask, resident_mib
 from reference import add_options, cell, heading, info_field, row, servers
+from side_by_side import ROOT
+
+sys.path.insert(0, os.path.join(ROOT, "tests/e2e"))
+from kvorum_groups import Groups
 
 Command = tuple[object, ...]
 
@@ -109,9 +116,13 @@ def connect(system: System) -> Client:
     return Client(system.port, timeout=TIMEOUT_S)
 
 
-def cpu_seconds(system: System) -> float:
+def cpu_seconds_of(pid: int) -> float:
     """Reads the CPU clock of the process, like clock_getcpuclockid(3). The ticks in /proc are too coarse."""
-    return time.clock_gettime(~system.processes[0].pid << 3 | 2)
+    return time.clock_gettime(~pid << 3 | 2)
+
+
+def cpu_seconds(system: System) -> float:
+    return cpu_seconds_of(system.processes[0].pid)
 
 
 def send(system: System, commands: Iterable[Command]) -> tuple[float, list[Any]]:
@@ -308,6 +319,40 @@ class Bench:
             cells = [cell(1000 * self.times([system], queries)[0][0], "ms") for queries in loads]
             print(f"| {end:,} | {' | '.join(cells)} |", flush=True)
 
+    def of_shards(self) -> None:
+        """Each shard has one node. The first one has the client, so it also merges."""
+        size, rounds = self.options.vectors, self.options.rounds
+        queries = self.vectors.queries("vectors", self.options.queries)
+        program = os.path.join(os.path.abspath(self.options.bin), "kvorum-server")
+        os.makedirs(self.options.folder, exist_ok=True)
+        with contextlib.ExitStack() as stack:
+            clusters, clients = [], []
+            for shards in 1, 3:
+                folder = stack.enter_context(tempfile.TemporaryDirectory(dir=self.options.folder))
+                clusters.append(stack.enter_context(Groups(program, first=shards, size=1, folder=folder, options=(
+                    "--proxy-parallel-pipelines", "yes", "--snapshot-log-size", "100gb",
+                    "--snapshot-log-entries", str(10**9)))))
+                clusters[-1].leader_of(1)
+                clients.append(stack.enter_context(clusters[-1].client(1, proxy=True, timeout=TIMEOUT_S)))
+                writes = self.vectors.writes(0, size)
+                while batch := list(itertools.islice(writes, PIPELINE)):
+                    clients[-1].pipeline(batch)
+                clients[-1](*create("vectors", *vector_field("FLAT")))
+                clients[-1](*queries[0])  # waits for the backfill
+            spent = [[0.0] * len(cluster.nodes) for cluster in clusters]
+            replies = []
+            for _, index in itertools.product(range(rounds), range(len(clusters))):
+                pids = [node.process.pid for node in clusters[index].nodes.values()]
+                before = list(map(cpu_seconds_of, pids))
+                replies.append([clients[index](*query) for query in queries])
+                for node, pid in enumerate(pids):
+                    spent[index][node] += cpu_seconds_of(pid) - before[node]
+        if replies[0] != replies[1] or replies[0][0][0] != 10:
+            self.differences.append("three shards find other vectors than one")
+        print("| Kvorum | one shard | the busiest of three | relative |\n|---|---|---|---|")
+        print(row(f"the 10 nearest of {size:,} vectors", [1e6 * max(each) / rounds / len(queries) for each in spent],
+                  "µs"), flush=True)
+
     def of_other_keys(self, system: System) -> None:
         """One process takes turns with and without the index, because processes differ in speed."""
         writes = [("SET", f"other:{number}", "v" * 100) for number in range(self.options.sets)]
@@ -323,19 +368,7 @@ class Bench:
                   [1e6 * sorted(turns)[len(turns) // 2] / len(writes) for turns in (without, beside)], "µs"))
 
 
-def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    add_options(parser, "redisearch.so")
-    parser.add_argument("--vectors", type=int, default=100_000)
-    parser.add_argument("--texts", type=int, default=20_000)
-    parser.add_argument("--hnsw-vectors", type=int, default=20_000, help="0 leaves that table out")
-    parser.add_argument("--sizes", type=int, nargs="*", default=[10_000, 100_000],
-                        help="numbers of vectors for Kvorum alone; a million need 5 GB of memory and 4 GB of disk")
-    parser.add_argument("--queries", type=int, default=30, help="in each round; quick kinds get a multiple")
-    parser.add_argument("--sets", type=int, default=30_000, help="in each turn of SET")
-    parser.add_argument("--seconds", type=float, default=3, help="of GET beside each kind of query")
-    options = parser.parse_args()
-    bench = Bench(options)
+def measure_one_node(bench: Bench, options: argparse.Namespace) -> None:
     with servers(options) as systems:
         print(heading(systems))
         bench.of_vectors(systems)
@@ -350,6 +383,26 @@ def main() -> None:
             bench.by_size(system)
     with servers(options, with_reference=False) as [system]:
         bench.of_other_keys(system)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    add_options(parser, "redisearch.so")
+    parser.add_argument("--vectors", type=int, default=100_000)
+    parser.add_argument("--texts", type=int, default=20_000)
+    parser.add_argument("--hnsw-vectors", type=int, default=20_000, help="0 leaves that table out")
+    parser.add_argument("--sizes", type=int, nargs="*", default=[10_000, 100_000],
+                        help="numbers of vectors for Kvorum alone; a million need 5 GB of memory and 4 GB of disk")
+    parser.add_argument("--queries", type=int, default=30, help="in each round; quick kinds get a multiple")
+    parser.add_argument("--sets", type=int, default=30_000, help="in each turn of SET")
+    parser.add_argument("--seconds", type=float, default=3, help="of GET beside each kind of query")
+    parser.add_argument("--shards", action="store_true", help="only compare a vector query on one and three shards")
+    options = parser.parse_args()
+    bench = Bench(options)
+    if options.shards:
+        bench.of_shards()
+    else:
+        measure_one_node(bench, options)
     if bench.differences:
         sys.exit("\n  ".join([f"{len(bench.differences)} results are wrong:", *bench.differences[:20]]))
 

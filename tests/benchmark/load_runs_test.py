@@ -219,6 +219,8 @@ class ProgramsTest(unittest.TestCase):
                              "--queries", "2", "--sets", "200", "--seconds", "0.1", "--rounds", "1")
         for title in ("the 10 nearest of 500 vectors", "a backfill of texts", "300", "`SET` outside all prefixes"):
             self.assertIn(f"| {title} |", said)
+        said = self.run_tiny("search.py", "--shards", "--vectors", "500", "--queries", "2", "--rounds", "1")
+        self.assertIn("| the busiest of three |", said)
 
     def test_members(self):
         said = self.run_tiny("members.py", "--keys", "2000", "--rate", "200", "--seconds", "0.3")
