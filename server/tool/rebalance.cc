@@ -179,14 +179,27 @@ class Rebalancing {
       uint64_t used;
       uint64_t gained = 0;
       uint64_t unknown = 0;
+      std::string limit = "maxmemory";
     };
     std::vector<Memory> shards;
     for (const ShardStatus& shard : job_.shards()) {
       RoutedClient leader(job_.cluster(), *shard.Leader());
       auto info = InfoOf(leader, "memory");
       if (!info.ok()) return info.status();
-      shards.push_back({resp::ParseUnsigned(info.value()["maxmemory"]).value_or(0),
-                        resp::ParseUnsigned(info.value()["used_memory"]).value_or(0)});
+      const auto number = [&info](const char* field) {
+        return resp::ParseUnsigned(info.value()[field]).value_or(0);
+      };
+      shards.push_back({number("maxmemory"), number("used_memory")});
+      auto search = InfoOf(leader, "search");
+      if (shards.back().most != 0 || !search.ok() ||
+          resp::ParseUnsigned(search.value()["search_number_of_indexes"]).value_or(0) == 0)
+        continue;
+      // The keys would fit, but the target would drop its indexes. A ceiling that is far above the
+      // data rises with it, up to what the machine allows.
+      const bool rises = number("maxmemory_hard") >= 2 * number("used_memory") + (1U << 30);
+      shards.back().limit = "memory for keys and search indexes";
+      shards.back().most =
+          rises ? number("process_memory_limit") / 4 * 3 : number("maxmemory_hard");
     }
     for (const SlotMove& move : moves_) {
       const uint64_t used = shards[move.from].used;
@@ -198,7 +211,7 @@ class Rebalancing {
       if (target.most == 0 || target.gained == 0 || needed <= target.most) continue;
       return Refusal(
           job_.shards()[move.to].Name() + " may need " + std::to_string(needed) +
-          " bytes, and its maxmemory is " + std::to_string(target.most) +
+          " bytes, and its " + target.limit + " is " + std::to_string(target.most) +
           ". Nothing has moved. Raise that, or add --force to let its policy evict keys");
     }
     return Status::Ok();

@@ -199,7 +199,7 @@ Status RestoreKeysIn(const std::string& source, const RecoveryPoint& point, KeyC
 
 Status RestoreKeysOf(store::Machine& state, const KeyChoice& choice, RoutedClient& target) {
   Status status = KeyRestorer(state, choice, target).Run();
-  if (status.ok() && (choice.databases & 1) != 0) {
+  if (status.ok() && choice.prints_indexes && (choice.databases & 1) != 0) {
     PrintIndexCommands(std::cout, "Search indexes are not restored. These commands define them:",
                        state.indexes().Commands());
   }
@@ -213,11 +213,11 @@ Status RestoreKeys(const ToolArguments& arguments) {
   const Result<SlotSet> slots = SlotsIn(arguments.Option("--slots", "0-16383"));
   const Result<RecoveryPoint> point = slots.ok() ? RecoveryPoint::From(arguments) : slots.status();
   if (!point.ok()) return point.status();
-  const KeyChoice choice{.databases = only ? uint64_t{1} << *only : UINT64_MAX,
-                         .pattern = arguments.Option("--match", "*"),
-                         .slots = slots.value(),
-                         .replaces = arguments.Has("--replace"),
-                         .is_dry_run = arguments.Has("--dry-run")};
+  KeyChoice choice{.databases = only ? uint64_t{1} << *only : UINT64_MAX,
+                   .pattern = arguments.Option("--match", "*"),
+                   .slots = slots.value(),
+                   .replaces = arguments.Has("--replace"),
+                   .is_dry_run = arguments.Has("--dry-run")};
   ClusterClient cluster(Credentials::From(arguments), arguments.Option("--to"));
   RoutedClient target(cluster);
   const auto sources = SourcesIn(arguments.words[0]);
@@ -225,6 +225,7 @@ Status RestoreKeys(const ToolArguments& arguments) {
   // A failure in one shard does not keep the keys of the others back.
   Status result;
   for (const std::string& source : sources.value()) {
+    choice.prints_indexes = &source == &sources.value().back();  // all shards have the same ones
     const Status status =
         RestoreKeysIn(source, point.value(), choice, target, sources.value().size() == 1);
     if (status.ok()) continue;

@@ -18,6 +18,7 @@ struct KeyChoice {
   bool replaces = false;
   bool is_dry_run = false;
   bool keeps_deadlines = false;  // otherwise each key gets the time that it had left
+  bool prints_indexes = true;
 };
 
 Status RestoreKeysOf(store::Machine& state, const KeyChoice& choice, RoutedClient& target);
