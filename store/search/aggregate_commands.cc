@@ -130,7 +130,7 @@ class AggregateJob final : public Job, private Collector {
     while (!loaded_.empty() && !slice.IsOver()) {
       slice.work += kLookupWork;
       const Loaded::node_type first = Extract(loaded_.begin());
-      Emit(Value(), first.key(), std::move(first.mapped()));
+      Emit(Value(), first.key(), std::move(first.mapped()), slice);
     }
     if (!loaded_.empty() || !slice.error.empty()) return false;
     return part_ ? (part_->Reply(call.reply), true) : RunStages(call, slice);
@@ -195,11 +195,11 @@ class AggregateJob final : public Job, private Collector {
     return loaded_.extract(place);
   }
 
-  void Emit(const Value& distance, std::string_view key, Tuple tuple) {
+  void Emit(const Value& distance, std::string_view key, Tuple tuple, Slice& slice) {
     if (!part_) return pipeline_.tuples().Push(std::move(tuple));
     std::string rest;
     PutTuple(rest, tuple);
-    part_->Add({distance, key, rest});
+    part_->Add({distance, key, rest}, slice);
   }
 
   void LeaveIndex(const Call& call, Slice& slice) {
@@ -209,7 +209,7 @@ class AggregateJob final : public Job, private Collector {
         const size_t emitted = part_ ? part_->size() : pipeline_.bytes();
         if (!slice.HasRoomFor(emitted) || !slice.AllowsResultsOf(emitted)) break;
         Loader loader(*index_, hit->row, hit->score, nearest_->matcher(), as_arrays_, slice);
-        Emit(hit->value, hit->key, pipeline_.Load(loader, slice));
+        Emit(hit->value, hit->key, pipeline_.Load(loader, slice), slice);
       }
     }
     nearest_.reset();

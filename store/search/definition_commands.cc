@@ -35,7 +35,7 @@ const Definition* FindToChange(Call& call, std::string_view name, Schema& schema
   if (!IsInDatabaseZero(call)) return nullptr;
   const Definition* const definition = call.keyspace().indexes().Find(name);
   if (definition == nullptr) {
-    call.reply.Error("Unknown Index name");
+    call.reply.Error(kErrNoIndexToChange);
     return nullptr;
   }
   if (!ParseSchema(*definition->second, schema).empty()) schema = {.prefixes = {""}};
@@ -249,11 +249,19 @@ std::span<const CommandRow> DefinitionCommands() { return kRows; }
 
 void DeleteDocumentsOfShard(Call& call) {
   Schema schema;
-  if (FindToChange(call, call.Arg(1), schema) == nullptr) return;
+  const Definition* const definition = FindToChange(call, call.Arg(1), schema);
+  if (definition == nullptr) return;
   if (call.WritableKeyspace().migration().active())
     return call.reply.Error("ERR DD is not allowed during a slot migration");
-  if (call.Arg(2) != kOnlyCheck) DeleteDocuments(call, schema);
-  PartWriter(call).Reply(call.reply);
+  if (call.Arg(2) != kOnlyCheck) {
+    if (call.Arg(2) != std::to_string(HashOfDefinition(call)))
+      return call.reply.Error("ERR the definition of the index has changed");
+    DeleteDocuments(call, schema);
+  }
+  PartWriter part(call);
+  Slice slice;
+  part.Add({Value(), definition->first, ""}, slice);
+  part.Reply(call.reply);
 }
 
 }  // namespace kvorum::store::search

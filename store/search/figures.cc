@@ -42,8 +42,9 @@ void Figures::ReplyPart(Call& call) const {
     PutString(rest, last_failure->unfit.why);
   }
   PartWriter part(call);
-  part.Add({Value::Number(progress), last_failure ? last_failure->key : "", rest});
-  part.Reply(call.reply);
+  Slice slice;
+  part.Add({Value::Number(progress), last_failure ? last_failure->key : "", rest}, slice);
+  slice.error.empty() ? part.Reply(call.reply) : call.reply.Error(slice.error);
 }
 
 Figures Figures::OfParts(Argv parts) {
@@ -55,6 +56,7 @@ Figures Figures::OfParts(Argv parts) {
     for (const auto figure : kSummed) sum.*figure += in.Varint();
     if (in.remaining() > 0) sum.last_failure = {std::string(row->key), {in.U16(), in.String()}};
   }
+  sum.uses /= parts.size();  // each shard counts each query
   return sum;
 }
 

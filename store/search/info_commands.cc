@@ -266,7 +266,7 @@ class TagValuesJob final : public Job {
   void ReplyPart(Call& call, Slice& slice) const {
     PartWriter part(call);
     index_->dictionary().VisitFrom(field_, "", [&](TermId /*id*/, std::string_view tag) {
-      part.Add({Value(), tag, ""});
+      part.Add({Value(), tag, ""}, slice);
       return slice.HasRoomFor(part.size());
     });
     part.Reply(call.reply);

@@ -24,7 +24,23 @@ struct Head {
   uint64_t matches = 0;
 };
 
-// 0: there is no such index.
+// The part's buffer may double, and is copied into the reply and into a frame.
+uint64_t MostPartBytes(const Call& call) {
+  if (call.row().route == Route::kWrite) return kMaxPartsBytes;  // it has only a name
+  return std::min<uint64_t>(FormOf(call).most_part_bytes, call.most_scratch() / 4);
+}
+
+}  // namespace
+
+Form FormOf(const CommandRow& row, Argv argv) {
+  if (row.opcode == kNoOpcode) return {argv};
+  const Argv words = argv.first(argv.size() - 1);
+  const size_t most = argv.size() + 1 - static_cast<size_t>(-row.arity);
+  const size_t parts = std::min<uint64_t>(resp::ParseUnsigned(argv.back()).value_or(0), most);
+  if (parts > 0) return {words.first(words.size() - parts), words.last(parts)};
+  return {words.first(words.size() - 1), {}, true, resp::ParseUnsigned(words.back()).value_or(0)};
+}
+
 uint64_t HashOfDefinition(const Call& call) {
   const auto* const definition = call.keyspace().indexes().Find(call.Arg(1));
   if (definition == nullptr) return 0;
@@ -32,16 +48,6 @@ uint64_t HashOfDefinition(const Call& call) {
   PutString(bytes, definition->first);
   for (const std::string& word : *definition->second) PutString(bytes, word);
   return XXH3_64bits(bytes.data(), bytes.size()) | 1;
-}
-
-}  // namespace
-
-Form FormOf(const Call& call) {
-  if (call.row().opcode == kNoOpcode) return {call.argv};
-  const Argv words = call.argv.first(call.argc() - 1);
-  const size_t most = call.argc() - static_cast<size_t>(-call.row().arity);
-  const size_t parts = std::min<uint64_t>(resp::ParseUnsigned(call.argv.back()).value_or(0), most);
-  return {words.first(words.size() - parts), words.last(parts), parts == 0};
 }
 
 bool HasDefinitionOf(const Call& call, Argv parts) {
@@ -61,6 +67,13 @@ bool PartsAgree(Argv parts) {
     missing = missing.Minus(head.slots);
   }
   return missing.empty();
+}
+
+CheckedIndex CheckedIndexOf(std::string_view part) {
+  Reader in(part);
+  const uint64_t definition = Head(in).definition;
+  (void)GetValue(in);
+  return {std::string(in.String()), std::to_string(definition)};
 }
 
 // Only reducers make lists, and those run after the merge.
@@ -102,13 +115,15 @@ bool ComesFirst(const PartRow& a, const PartRow& b, bool descends) {
 }
 
 PartWriter::PartWriter(const Call& call, uint64_t matches)
-    : has_closed_slots_(call.group().child.has_value()) {
+    : has_closed_slots_(call.group().child.has_value()), most_bytes_(MostPartBytes(call)) {
   PutU64(bytes_, HashOfDefinition(call));
   call.group().own.slots.Save(bytes_);
   PutVarint(bytes_, matches);
 }
 
-void PartWriter::Add(const PartRow& row) {
+void PartWriter::Add(const PartRow& row, Slice& slice) {
+  if (size() + row.rank.text.size() + row.key.size() + row.rest.size() > most_bytes_)
+    return slice.Fail(kErrPartsTooLarge);
   PutValue(bytes_, row.rank);
   PutString(bytes_, row.key);
   PutString(bytes_, row.rest);
@@ -116,8 +131,7 @@ void PartWriter::Add(const PartRow& row) {
 
 void PartWriter::Reply(resp::Reply& reply) const {
   // Another shard may already serve those slots. An empty part agrees with no other.
-  if (has_closed_slots_) return reply.Bulk("");
-  bytes_.size() > kMaxPartsBytes ? reply.Error(kErrPartsTooLarge) : reply.Bulk(bytes_);
+  reply.Bulk(has_closed_slots_ ? std::string_view() : bytes_);
 }
 
 PartMerger::PartMerger(Argv parts, bool descends) : descends_(descends) {

@@ -2,9 +2,9 @@
 //
 // A shard's part of a query in a cluster with several shards (docs/formats/search-parts.md).
 //
-// Nodes send a query in a second form, which has an opcode and more arguments: some parts, and
-// their number. Without parts, the reply is this shard's part. With parts, it is the client's
-// reply, merged from them.
+// Nodes send a query in a second form, which has an opcode and more arguments. With a size and 0,
+// the reply is this shard's part, of at most that size. With some parts and their number, it is the
+// client's reply, merged from them.
 #pragma once
 
 #include <cstddef>
@@ -16,6 +16,7 @@
 
 #include "base/coding.h"
 #include "store/command/call.h"
+#include "store/search/slice.h"
 #include "store/search/table.h"
 
 namespace kvorum::store::search {
@@ -24,9 +25,14 @@ struct Form {
   Argv request;  // the client's
   Argv parts{};
   bool makes_part = false;
+  uint64_t most_part_bytes = 0;
 };
-[[nodiscard]] Form FormOf(const Call& call);
+// For a command that reads an index.
+[[nodiscard]] Form FormOf(const CommandRow& row, Argv argv);
+[[nodiscard]] inline Form FormOf(const Call& call) { return FormOf(call.row(), call.argv); }
 
+// Of the index that the first argument names. 0: there is none.
+[[nodiscard]] uint64_t HashOfDefinition(const Call& call);
 // Whether the parts were made with this shard's present definition of the request's index.
 [[nodiscard]] bool HasDefinitionOf(const Call& call, Argv parts);
 
@@ -48,12 +54,14 @@ class PartWriter {
   // Names the definition and the slots of this moment.
   explicit PartWriter(const Call& call, uint64_t matches = 0);
 
-  void Add(const PartRow& row);
+  // The slice fails if this node or the one that asks has no room for the row.
+  void Add(const PartRow& row, Slice& slice);
   [[nodiscard]] size_t size() const { return bytes_.size(); }
   void Reply(resp::Reply& reply) const;
 
  private:
   bool has_closed_slots_;
+  uint64_t most_bytes_;
   std::string bytes_;
 };
 

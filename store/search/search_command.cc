@@ -196,7 +196,7 @@ class SearchJob final : public Job {
       }
       ReplyHit(*hit, reply, slice);
       if (reply.too_large()) return call.reply.Refuse();
-      part.Add({hit->value, hit->key, rest});
+      part.Add({hit->value, hit->key, rest}, slice);
     }
     part.Reply(call.reply);
   }

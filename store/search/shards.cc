@@ -7,6 +7,7 @@
 
 #include "resp/format.h"
 #include "store/command/opcode.h"
+#include "store/search/parts.h"
 #include "store/search/search_tables.h"
 
 namespace kvorum::store::search {
@@ -21,7 +22,7 @@ CommandRow FormWith(Opcode opcode, std::span<const CommandRow> rows, std::string
     row.arity = 3;
     row.handler = DeleteDocumentsOfShard;
   } else {
-    row.arity = -std::abs(row.arity) - 1;
+    row.arity = -std::abs(row.arity) - 2;
     row.flags |= kFlagSliced;
   }
   return row;
@@ -54,6 +55,11 @@ Spread SpreadOf(const CommandRow& row, Argv argv) {
   // FT.CURSOR is the only container.
   if (row.name != row.ShortName()) return Spread::kCursor;
   return PartFormOf(row) == kNoOpcode ? Spread::kNone : Spread::kQuery;
+}
+
+Argv ClientWordsOf(const CommandRow& row, Argv argv) {
+  const bool is_query = row.topic() == Topic::kSearch && row.route == Route::kRead;
+  return is_query ? FormOf(row, argv).request : argv;
 }
 
 bool ChangesDefinitions(const CommandRow& row) {

@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 #include "store/command/command.h"
@@ -24,9 +25,19 @@ enum class Spread : uint8_t {
 [[nodiscard]] bool ChangesDefinitions(const CommandRow& row);
 
 // For kQuery and kDeletion: the form of the request whose reply is a part. That of a deletion keeps
-// the definition. With this word in place of DD, it deletes nothing.
+// the definition, and has kOnlyCheck or a CheckedIndex's definition in place of DD.
 [[nodiscard]] Opcode PartFormOf(const CommandRow& row);
 inline constexpr std::string_view kOnlyCheck = "CHECK";
+// The arguments without those that a form has added.
+[[nodiscard]] Argv ClientWordsOf(const CommandRow& row, Argv argv);
+
+// What a check has found. The deletion names both, because an alias or a name can pass to another
+// index meanwhile.
+struct CheckedIndex {
+  std::string name;
+  std::string definition;
+};
+[[nodiscard]] CheckedIndex CheckedIndexOf(std::string_view part);
 
 // Whether the parts have one definition, and each slot exactly once.
 [[nodiscard]] bool PartsAgree(Argv parts);
@@ -34,12 +45,13 @@ inline constexpr std::string_view kOnlyCheck = "CHECK";
 // Of all parts of a query. They must fit into one request.
 inline constexpr size_t kMaxPartsBytes = size_t{512} << 20;
 inline constexpr std::string_view kErrPartsTooLarge =
-    "ERR the shards' results exceed 512 MiB: ask for fewer results or properties";
+    "ERR the shards' results are too large to merge: ask for fewer results or properties";
 inline constexpr std::string_view kErrPartsDiffer =
     "TRYAGAIN the shards do not agree on their slots or on the definition of the index";
 inline constexpr std::string_view kErrShardsInTransaction =
     "ERR this cluster has several shards, and a transaction covers only one: send the command "
     "outside of MULTI";
+inline constexpr std::string_view kErrNoIndexToChange = "Unknown Index name";
 inline constexpr std::string_view kErrNoCursor = "Cursor not found";
 
 }  // namespace kvorum::store::search

@@ -11,6 +11,7 @@ import subprocess
 import sys
 import tempfile
 import threading
+import time
 import unittest
 from pathlib import Path
 
@@ -210,6 +211,44 @@ class SearchInShards(unittest.TestCase):
         self.replace_second_shard(cluster, self.backup)
         for number in 1, 7:
             eventually(lambda n=number: cluster.ask(n, "FT.SEARCH", "i", "*", "LIMIT", 0, 0) == [20], "all keys")
+
+
+class LimitsAndRaces(unittest.TestCase):
+    def start(self, shards, **options):
+        cluster = self.enterContext(Groups(SERVER, first=shards, size=1, **options))
+        cluster.settle(shards)
+        client = self.enterContext(cluster.client(1, proxy=True, timeout=60))
+        client("CONFIG", "SET", "proxy-parallel-pipelines", "yes")
+        eventually(lambda: client(*CREATE), "the index")
+        return cluster, client
+
+    def test_large_parts_get_an_error_and_end_no_node(self):
+        cluster, client = self.start(3, data_limit=400 << 20)
+        for first in range(0, 15_000, 500):
+            client.pipeline([("HSET", f"d:{n}", "n", n, "body", "x" * 10_000) for n in range(first, first + 500)])
+        last_page = ("FT.SEARCH", "i", "*", "SORTBY", "n", "LIMIT", 14_999, 10)
+        for query in last_page, ("FT.AGGREGATE", "i", "*", "LOAD", "*", "WITHCURSOR"):
+            self.assertRaisesRegex(ReplyError, "too large to merge|^OOM", client, *query)
+        self.assertEqual(client(*last_page, "NOCONTENT"), [15_000, b"d:14999"])
+        self.assertEqual(len(cluster.running()), 3)
+
+    def test_dd_through_a_changing_alias_drops_one_index_with_its_documents(self):
+        cluster, client = self.start(3)
+        other = self.enterContext(cluster.client(2, proxy=True))
+        gone = ("old", "new")
+        for attempt in range(30):
+            for name in gone:
+                client("FT.CREATE", name, "PREFIX", 1, name, "SCHEMA", "n", "NUMERIC")
+                client.pipeline([("HSET", f"{name}:{n}", "n", n) for n in range(30)])
+            client("FT.ALIASUPDATE", "alias", "old")
+            client.send(("FT.DROPINDEX", "alias", "DD"))
+            time.sleep(attempt / 5000)
+            other("FT.ALIASUPDATE", "alias", "new")
+            client.read()
+            left = {name: len(client("KEYS", f"{name}:*")) for name in ("old", "new")}
+            gone = [name for name in left if name not in client("FT._LIST")]
+            self.assertLessEqual(len(gone), 1)
+            self.assertEqual(left, {name: 0 if name in gone else 30 for name in left})
 
 
 if __name__ == "__main__":

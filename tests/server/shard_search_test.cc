@@ -65,6 +65,14 @@ TEST_F(ShardSearchTest, ClientsCannotSendParts) {
   EXPECT_EQ(At(1)("FT.DROPINDEX i CHECK"), "-ERR syntax error\r\n");
 }
 
+TEST_F(ShardSearchTest, TheSlowLogShowsTheWordsOfTheClient) {
+  At(1)("CONFIG SET slowlog-log-slower-than 0");
+  At(1)("FT.SEARCH i *");
+  const std::string log = At(1)("SLOWLOG GET");
+  EXPECT_NE(log.find("*3\r\n$9\r\nFT.SEARCH"), std::string::npos) << log;
+  EXPECT_EQ(log.find("word"), std::string::npos) << log;
+}
+
 TEST_F(ShardSearchTest, ErrorsAreThoseOfOneShard) {
   EXPECT_EQ(At(2)("FT.SEARCH j *"), "-j: no such index\r\n");
   EXPECT_EQ(At(2)("FT.INFO j"), "-Unknown index name\r\n");

@@ -50,9 +50,11 @@ std::string DefinitionsOf(Store& store) {
   return text;
 }
 
-std::string InForm(Store& store, Words words, const Words& parts = {}) {
+std::string InForm(Store& store, Words words, const Words& parts = {},
+                   size_t most_bytes = kMaxPartsBytes) {
   const Opcode form = PartFormOf(*StoreIndex().Find(words[0]));
   words.insert(words.end(), parts.begin(), parts.end());
+  if (parts.empty()) words.push_back(std::to_string(most_bytes));
   words.push_back(std::to_string(parts.size()));
   std::string bytes;
   resp::Reply reply(&bytes);
@@ -67,6 +69,34 @@ std::string InForm(Store& store, Words words, const Words& parts = {}) {
 
 bool Agree(const Words& parts) {
   return PartsAgree(std::vector<std::string_view>(parts.begin(), parts.end()));
+}
+
+TEST(SearchPart, KeepsToItsSize) {
+  Store store;
+  store.RunLine("FT.CREATE i SCHEMA c TAG");
+  store.Run({"HSET", "k", "c", std::string(200, 'x')});
+  for (const Words& words : {Words{"FT.SEARCH", "i", "*"},
+                             {"FT.AGGREGATE", "i", "*", "LOAD", "*"},
+                             {"FT.TAGVALS", "i", "c"}}) {
+    EXPECT_EQ(InForm(store, words, {}, 100), kErrPartsTooLarge);
+    EXPECT_TRUE(Agree({InForm(store, words, {}, 400)}));
+  }
+}
+
+TEST(SearchPart, ADeletionNeedsTheCheckedDefinition) {
+  Store store;
+  store.RunLine("FT.CREATE i PREFIX 1 old SCHEMA c TAG");
+  for (const char* const key : {"old", "new"}) store.Run({"HSET", key, "c", "x"});
+  const auto check = [&store] {
+    return CheckedIndexOf(InForm(store, {"FT.INFO", "i"})).definition;
+  };
+  const std::string old_definition = check();
+  store.RunLine("FT.DROPINDEX i");
+  store.RunLine("FT.CREATE i PREFIX 1 new SCHEMA c TAG");
+  store.Log(Opcode::kFtDeleteDocuments, {"ft.dropindex", "i", old_definition});
+  EXPECT_EQ(store.Bytes({"DBSIZE"}), ":2\r\n");
+  store.Log(Opcode::kFtDeleteDocuments, {"ft.dropindex", "i", check()});
+  EXPECT_EQ(store.Bytes({"KEYS", "*"}), "*1\r\n$3\r\nold\r\n");
 }
 
 TEST(StampedIndexes, RandomChangesConverge) {

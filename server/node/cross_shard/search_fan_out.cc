@@ -103,7 +103,7 @@ class SearchFanOut::Query {
       : owner_(owner),
         client_(client),
         request_(std::move(request)),
-        parts_(owner, client, With({}), /*may_repeat=*/true) {}
+        parts_(owner, client, ForPart(), /*may_repeat=*/true) {}
 
   Wait::Answer Advance(resp::Reply& reply) {
     if (merger_ != nullptr) {
@@ -129,6 +129,13 @@ class SearchFanOut::Query {
   }
 
  private:
+  [[nodiscard]] OwnedRequest ForPart() const {
+    OwnedRequest request = request_;
+    request.argv.push_back(std::to_string(owner_.MostPartBytes()));
+    request.argv.emplace_back("0");
+    return request;
+  }
+
   [[nodiscard]] OwnedRequest With(store::Argv parts) const {
     OwnedRequest request = request_;
     request.argv.insert(request.argv.end(), parts.begin(), parts.end());
@@ -185,7 +192,9 @@ class SearchFanOut::Deletion {
       if (last || owner_.HasLeft(client_, began_at_)) return ReplyWithError(reply, kClusterDown);
       if (!checks_.Advance()) return Wait::Answer::kNotYet;
       if (!checks_.error().empty()) return ReplyWithError(reply, checks_.error());
-      deletions_.emplace(owner_, client_, InOneShard(request_.argv.back()), /*may_repeat=*/false);
+      const store::search::CheckedIndex index = store::search::CheckedIndexOf(checks_.all()[0]);
+      request_.argv[1] = index.name;
+      deletions_.emplace(owner_, client_, InOneShard(index.definition), /*may_repeat=*/false);
     }
     if (!drop_) {
       if (last) return ReplyInDoubt(reply, "a shard has not answered");
@@ -199,9 +208,13 @@ class SearchFanOut::Deletion {
     resp::Reply dropped(&bytes, request_.protocol);
     if (drop_(dropped, last) == Wait::Answer::kNotYet) return Wait::Answer::kNotYet;
     const resp::ReplyView outcome(bytes);
-    if (outcome.IsError() && !outcome.Text().starts_with("INDOUBT"))
-      return ReplyInDoubt(reply, outcome.Text());
-    reply.Raw(bytes);
+    if (!outcome.IsError() || outcome.Text() == store::search::kErrNoIndexToChange) {
+      reply.Ok();  // another client may have dropped it meanwhile
+    } else if (outcome.Text().starts_with("INDOUBT")) {
+      reply.Raw(bytes);
+    } else {
+      ReplyInDoubt(reply, outcome.Text());
+    }
     return Wait::Answer::kReplied;
   }
 
@@ -214,9 +227,9 @@ class SearchFanOut::Deletion {
   }
 
   static Wait::Answer ReplyInDoubt(resp::Reply& reply, std::string_view why) {
-    return ReplyWithError(reply,
-                          "INDOUBT some documents may be deleted, and the index was not dropped: " +
-                              std::string(why));
+    return ReplyWithError(
+        reply,
+        "INDOUBT some documents may be deleted, and the index may remain: " + std::string(why));
   }
 
   SearchFanOut& owner_;
@@ -232,6 +245,13 @@ class SearchFanOut::Deletion {
 bool SearchFanOut::HasLeft(const Session& client, Micros began_at) const {
   const bool has_closed = client.hung_up || client.account.may_have_timed_out;
   return client.killed() || (has_closed && now() - began_at >= kPausedUs);
+}
+
+// All parts arrive at once, and the node holds a few copies of each until they are merged.
+size_t SearchFanOut::MostPartBytes() const {
+  const size_t all = std::clamp<size_t>(sessions_.memory().MostReplyBytes() / 3, kAlwaysFitsBytes,
+                                        store::search::kMaxPartsBytes);
+  return all / std::max<size_t>(groups_.records().size(), 1);
 }
 
 InnerClients::Handle SearchFanOut::Ask(const Session& client, std::optional<Branch> shard,
@@ -265,7 +285,7 @@ Verdict SearchFanOut::Run(Session& session, const Request& request, const store:
                    return last || HasLeft(session, began_at)
                               ? ReplyWithError(reply,
                                                "ERR the query was ended, because its "
-                                               "client has closed the connection")
+                                               "client has left or was unblocked")
                               : read->Advance(reply);
                  });
   };

@@ -38,6 +38,7 @@ class SearchFanOut {
   [[nodiscard]] Micros now() const { return around_.now().boot_us; }
   // Whether the client has given up a request that began then.
   [[nodiscard]] bool HasLeft(const Session& client, Micros began_at) const;
+  [[nodiscard]] size_t MostPartBytes() const;
   InnerClients::Handle Ask(const Session& client, std::optional<Branch> shard,
                            OwnedRequest request);
   // This node's shard is always among them.

@@ -10,6 +10,7 @@
 #include "store/command/keys.h"
 #include "store/entry/as_user.h"
 #include "store/entry/exec.h"
+#include "store/search/shards.h"
 
 namespace kvorum::server {
 namespace {
@@ -78,7 +79,7 @@ void Profiler::Note(const Session& session, const store::CommandRow& row, store:
     // EXEC appears only if it is slow as the sum of quick commands.
     if (is_exec && has_slow_inner && kind == static_cast<size_t>(LogKind::kSlow)) continue;
     // The steps of a transaction are encoded, and may hold passwords.
-    const store::Argv shown = is_exec ? argv.first(1) : argv;
+    const store::Argv shown = is_exec ? argv.first(1) : store::search::ClientWordsOf(row, argv);
     logs_[kind].Add({.at_s = at_s,
                      .amount = static_cast<int64_t>(amounts[kind]),
                      .argv = SlowLog::Cut(store::WithoutSecrets(row, shown)),
