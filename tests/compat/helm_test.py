@@ -431,7 +431,8 @@ class Lifecycle(unittest.TestCase):
         folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
         shutil.copy(released_program(WITHOUT_SHARDS, "kvorum-server", folder),
                     self.runner.add_image("kvorum:0.7.0") / "kvorum-server")
-        subprocess.run(f"git -C {ROOT} archive {WITHOUT_SHARDS} deploy/helm | tar -x -C {folder}", shell=True, check=True)
+        subprocess.run(f"git -C {ROOT} archive {WITHOUT_SHARDS} deploy/helm | tar -x -C {folder}",
+                       shell=True, check=True)
         self.use_tls()
         self.sets = [f"written:{number}" for number in range(64)]
         # At this rate, each migration takes some seconds.

@@ -33,8 +33,9 @@ class Shards(Cluster):
 
     def arguments(self, number):
         node, shard = self.nodes[number], (number + 2) // 3
+        seeds = " ".join(f"{at}={self.address(seed)}" for at, seed in enumerate(seeds_of(shard), 1))
         words = ["--node-id", "auto", "--node-address", self.address(number), "--dir", node.dir,
-                 "--cluster-nodes", " ".join(f"{at}={self.address(seed)}" for at, seed in enumerate(seeds_of(shard), 1)),
+                 "--cluster-nodes", seeds,
                  "--proxy-port", node.proxy_port, "--metrics-port", node.metrics_port, "--cluster-secret", SECRET]
         if shard > 1:
             words += ["--shard-number", shard, "--shard-parent", *map(self.address, seeds_of(shard - 1))]
@@ -143,7 +144,8 @@ class Scale(unittest.TestCase):
         self.assertNotIn("settings differ", output)
         self.assertRegex(output, f"a retired shard still run:.* {retired}.*\n.*delete their data")
         old_ids = [cluster.info(n)["node_id"] for n in seeds_of(3)]
-        self.assert_refused(cluster, "of which 0 have joined. Delete the data of these retired nodes", "scale", 3, "--timeout", 1)
+        self.assert_refused(cluster, "of which 0 have joined. Delete the data of these retired nodes",
+                            "scale", 3, "--timeout", 1)
         cluster.wipe(*seeds_of(3))
         cluster.run(3)
         cluster.scale(3)
@@ -175,7 +177,8 @@ class Scale(unittest.TestCase):
         second = [re.search(r"to (\w+)$", line)[1] for line in itertools.islice(
             (line for line in plan if line.startswith("  move")), 2)][1]
         target = next(n for n in (3, 6) if cluster.info(n)["group"].decode() == second)
-        tag = next(n for n in itertools.count() if self.owns(cluster.info(target), cluster.ask(1, "CLUSTER", "KEYSLOT", n)))
+        tag = next(n for n in itertools.count()
+                   if self.owns(cluster.info(target), cluster.ask(1, "CLUSTER", "KEYSLOT", n)))
         cluster.ask(target, "SET", tag, "x" * 10_000_000)
         used = int(re.search(rb"used_memory:(\d+)", cluster.ask(target, "INFO", "memory"))[1])
         cluster.ask(1, "CONFIG", "SET", "maxmemory", used + 500_000)
@@ -202,7 +205,8 @@ class Scale(unittest.TestCase):
             cluster.wipe(*seeds_of(shard))
             cluster.run(shard)
             cluster.expect_waiting(3 * shard, text)
-            key = next(key for key in KEYS if self.owns(places[shard], cluster.ask(3 * other, "CLUSTER", "KEYSLOT", key)))
+            key = next(key for key in KEYS
+                       if self.owns(places[shard], cluster.ask(3 * other, "CLUSTER", "KEYSLOT", key)))
             self.assertRaisesRegex(ReplyError, "CLUSTERDOWN", cluster.ask, 3 * other, "GET", key)
             restore(shard, 10_000 * (3 - shard) + shard, "--slots", places[shard]["slots"].replace(b" ", b","))
             cluster.run(shard)

@@ -232,6 +232,16 @@ class LimitsAndRaces(unittest.TestCase):
         self.assertEqual(client(*last_page, "NOCONTENT"), [15_000, b"d:14999"])
         self.assertEqual(len(cluster.running()), 3)
 
+    def test_a_drain_is_refused_if_the_target_would_drop_its_index(self):
+        cluster, client = self.start(2, options=("--maxmemory-hard", "100mb"))
+        for first in range(0, 38_000, 2000):
+            client.pipeline([("HSET", f"d:{n}", "t", " ".join(f"w{(n + 331 * i) % 50_000}" for i in range(150)))
+                             for n in range(first, first + 2000)])
+        first, second = (f"127.0.0.1:{node.port}" for node in cluster.nodes.values())
+        with self.assertRaisesRegex(AssertionError, "its memory for keys and search indexes"):
+            tool("rebalance", first, "--drain", second)
+        self.assertEqual(client("FT.SEARCH", "i", "*", "LIMIT", 0, 0), [38_000])
+
     def test_dd_through_a_changing_alias_drops_one_index_with_its_documents(self):
         cluster, client = self.start(3)
         other = self.enterContext(cluster.client(2, proxy=True))
