@@ -165,7 +165,7 @@ Status ScaleShards(const ToolArguments& arguments) {
   // The first process of a container has no default action for this signal.
   (void)std::signal(SIGTERM, [](int signal) { ::_exit(128 + signal); });
   std::cout << std::unitbuf;
-  const Status status = Scaling(arguments, wanted).Run();
+  Status status = Scaling(arguments, wanted).Run();
   if (status.ok()) return status;
   return {status.code(), status.message() +
                              "\nWhen the cause is gone, run this again. "
