@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "server/config/cluster_nodes.h"
+#include "server/config/shard_ids.h"
 #include "server/node/cluster/auto_members.h"
 #include "server/node/cluster/neighbours.h"
 #include "server/node/topology/shard_map_cache.h"
@@ -12,8 +13,6 @@
 namespace kvorum::server {
 namespace {
 
-// In a sharded cluster, a shard draws only ids that end in its number.
-constexpr uint64_t kIdsPerRound = 100;
 static_assert(store::kMaxGroups < kIdsPerRound);
 
 std::string NameOfShard(uint64_t number) { return "shard " + std::to_string(number); }
