@@ -4,7 +4,9 @@
 // pods crash, lose their volumes and are partitioned. The cluster must reach the last value with
 // all its writes. When a shard then loses all its volumes, it must not come back empty.
 #include <algorithm>
+#include <map>
 #include <optional>
+#include <span>
 
 #include "server/node/topology/shard_map_cache.h"
 #include "tests/pods/release.h"
@@ -15,6 +17,8 @@ namespace {
 
 // Kubernetes lets the pod of a deleted Job run for so long.
 constexpr Micros kJobGraceUs = 5 * kSecond;
+// This is longer than any partition.
+constexpr Micros kOperatorWaitsUs = 60 * kSecond;
 
 class ShardRun {
  public:
@@ -34,6 +38,7 @@ class ShardRun {
   void SetShards(int shards);
   void CleanUp(int number);
   void Prune(int number);
+  void EmptyUnknownVolumes();
 
   [[nodiscard]] bool MayLoseVolume(int number) const;
   void LoseAnyVolume(int number);
@@ -50,6 +55,7 @@ class ShardRun {
   std::optional<ScaleJob> job_;
   std::optional<ScaleJob> deleted_job_;
   Micros deleted_job_until_ = 0;
+  std::map<const StatefulSet::Slot*, Micros> unknown_since_;
 };
 
 void ShardRun::Step() {
@@ -101,12 +107,34 @@ void ShardRun::Prune(int number) {
   set.Scale(replicas);
 }
 
+// All seeds that had met a removed node may have lost their volumes. It then keeps its data, and
+// asks the operator to delete it.
+void ShardRun::EmptyUnknownVolumes() {
+  const Micros now = world_.now().boot_us;
+  for (int number = 1; number <= kMostShards; ++number) {
+    StatefulSet& set = release_.Set(number);
+    for (int ordinal = 1; ordinal <= kMostPods; ++ordinal) {
+      const StatefulSet::Slot& slot = set.At(ordinal);
+      if (slot.pod == nullptr || slot.pod->node() != nullptr ||
+          !slot.pod->State().ends_with("empty the data directory")) {
+        unknown_since_.erase(&slot);
+      } else if (now - unknown_since_.try_emplace(&slot, now).first->second > kOperatorWaitsUs) {
+        world_.Count("volumes that no seed had met");
+        unknown_since_.erase(&slot);
+        set.LoseVolume(ordinal);
+      }
+    }
+  }
+}
+
 // ---- faults -------------------------------------------------------------------------------------
 
-// Each member must have its volume, so that a majority of them remains.
+// Each member must have its volume and keep its pod, so that a majority of them remains.
 bool ShardRun::MayLoseVolume(int number) const {
   const auto runs = [&](NodeId id) {
-    return std::ranges::any_of(release_.Set(number).slots(), [id](const StatefulSet::Slot& slot) {
+    const StatefulSet& set = release_.Set(number);
+    const auto wanted = std::span(set.slots()).first(static_cast<size_t>(set.replicas()));
+    return std::ranges::any_of(wanted, [id](const StatefulSet::Slot& slot) {
       return slot.pod != nullptr && slot.pod->node() != nullptr && slot.pod->config().node_id == id;
     });
   };
@@ -203,6 +231,7 @@ bool ShardRun::AwaitHealth() {
   // Each split, retirement and cleanup gets its own time.
   for (int round = 0; round < 3 * kMostShards; ++round) {
     const auto has_advanced = [&, before = release_.Shards().size()] {
+      EmptyUnknownVolumes();
       return is_healthy() || needs_cleanup() != 0 || release_.Shards().size() != before;
     };
     if (!world_.Await(has_advanced, what)) return false;
