@@ -7,3 +7,6 @@ kvorum_seeded_test(sim_pods SEEDS 60 LABELS sim COMMAND kvorum-pods faults FIRST
 kvorum_seeded_test(sim_pods_crashes SEEDS 30 LABELS sim COMMAND kvorum-pods crashes FIRST COUNT)
 kvorum_seeded_test(sim_pods_operations SEEDS 40 LABELS sim COMMAND kvorum-pods operations FIRST COUNT)
 kvorum_seeded_test(sim_pods_shards SEEDS 20 LABELS sim COMMAND kvorum-pods shards FIRST COUNT)
+# One shard replaces all its members during a partition, while the other removes higher ids.
+add_test(NAME sim_pods_shards_meet_again COMMAND kvorum-pods shards 10812 1)
+set_tests_properties(sim_pods_shards_meet_again PROPERTIES LABELS sim)
