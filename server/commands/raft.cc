@@ -410,7 +410,7 @@ constexpr CommandRow kSubcommands[] = {
               "O(N), for N nodes."},
      .syntax = "host:port@peer-port INCARNATION incarnation [LEVEL level:integer] "
                "[ABOVE node] [REPLACES node] [CLUSTER cluster] [FORMERLY node incarnation] "
-               "[LEARNER]",
+               "[LEARNER] [SHARD number:integer]",
      .local = RaftJoin},
     {.name = "raft|remove",
      .arity = -3,
@@ -436,8 +436,8 @@ constexpr CommandRow kSubcommands[] = {
      .flags = kFlagsAdmin | store::kFlagBlocking | store::kFlagNoMulti,
      .docs = {"Splits the shard: the named learners become a new shard with a range of slots.",
               "7.2.0", "raft", "O(N), for N slots."},
-     .syntax = "node [node ...] <SLOTS first:integer last:integer | KEYS percent | EMPTY> [DRYRUN] "
-               "[FORCE]",
+     .syntax = "node [node ...] <SLOTS first:integer last:integer | KEYS percent | "
+               "EMPTY [SHARD number:integer]> [DRYRUN] [FORCE]",
      .local = RaftDivide,
      .alias = "raft|split"},
     {.name = "raft|slotsizes",
