@@ -94,10 +94,15 @@ class Pods(Containers):
         claims = [claim["metadata"]["name"] for claim in STATEFUL_SET["volumeClaimTemplates"]]
         mounts = {mount["mountPath"]: self.nodes[number].dir
                   for mount in CONTAINER["volumeMounts"] if mount["name"] in claims}
+        variables = dict(variables_of(number))
+        # The second shard's pods do not exist, and the nodes would wait 45 s for their names.
+        extras = variables["KVORUM_CLUSTER_EXTRA_NODES"].split()
+        assert [word.partition(".")[0] for word in extras[-3:]] == [f"kvorum-s2-{n}" for n in (1, 2, 3)], extras
+        variables["KVORUM_CLUSTER_EXTRA_NODES"] = " ".join(extras[:-3])
         # A change of the user would undo what makes the process end with this test.
         user = ["setpriv", "--reuid", USER, "--regid", USER, "--clear-groups", "--pdeathsig", "KILL"]
         return [*(user if os.getuid() == 0 else []), "env", "-C", "/", f"PATH={self.image}:/usr/bin:/bin",
-                *self.environment(number, variables_of(number), mounts),
+                *self.environment(number, variables, mounts),
                 str(self.image / "entrypoint.sh"), "redis-server", str(self.image / "kvorum.conf")]
 
     def answers(self, number: int, path: str) -> bool:
