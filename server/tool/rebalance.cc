@@ -24,6 +24,15 @@ namespace {
 // A failover repeats only the running job.
 constexpr uint64_t kMostJobBytes = uint64_t{1} << 30;
 
+// A shard's memory, in bytes.
+struct Memory {
+  uint64_t most;  // 0: no limit
+  uint64_t used;
+  uint64_t gained = 0;
+  uint64_t unknown = 0;
+  std::string limit = "maxmemory";  // the name of `most` in an error
+};
+
 // The leader knows a change before the map does.
 SlotSet OwnSlotsOf(const NodeStatus& leader) {
   SlotSet slots = SlotSet::Of(kNoSlots);
@@ -171,35 +180,32 @@ class Rebalancing {
     return functions.AreEqual() ? Status::Ok() : refusal("functions");
   }
 
-  // A shard with an eviction policy would make room by itself, and lose keys. What the sample has
-  // missed in a source may be one huge key among those that move.
-  [[nodiscard]] Status CheckMemory() {
-    struct Memory {
-      uint64_t most;
-      uint64_t used;
-      uint64_t gained = 0;
-      uint64_t unknown = 0;
-      std::string limit = "maxmemory";
+  // A shard with an eviction policy would make room by itself, and lose keys. Without maxmemory,
+  // the keys may fit where their indexes do not, and the shard would drop those.
+  Result<Memory> MemoryOf(const ShardStatus& shard) {
+    const NodeStatus& leader = *shard.Leader();
+    const auto number = [&leader](const char* field) {
+      return resp::ParseUnsigned(leader.Info(field)).value_or(0);
     };
+    Memory memory{number("maxmemory"), number("used_memory")};
+    if (memory.most != 0) return memory;
+    RoutedClient client(job_.cluster(), leader);
+    auto search = InfoOf(client, "search");
+    if (!search.ok()) return NotYet(leader.Name() + ": " + search.status().message());
+    if (resp::ParseUnsigned(search.value()["search_number_of_indexes"]).value_or(0) != 0) {
+      memory.limit = "memory for keys and search indexes";
+      memory.most = number("maxmemory_hard");
+    }
+    return memory;
+  }
+
+  // What the sample has missed in a source may be one huge key among those that move.
+  [[nodiscard]] Status CheckMemory() {
     std::vector<Memory> shards;
     for (const ShardStatus& shard : job_.shards()) {
-      RoutedClient leader(job_.cluster(), *shard.Leader());
-      auto info = InfoOf(leader, "memory");
-      if (!info.ok()) return info.status();
-      const auto number = [&info](const char* field) {
-        return resp::ParseUnsigned(info.value()[field]).value_or(0);
-      };
-      shards.push_back({number("maxmemory"), number("used_memory")});
-      auto search = InfoOf(leader, "search");
-      if (shards.back().most != 0 || !search.ok() ||
-          resp::ParseUnsigned(search.value()["search_number_of_indexes"]).value_or(0) == 0)
-        continue;
-      // The keys would fit, but the target would drop its indexes. A ceiling that is far above the
-      // data rises with it, up to what the machine allows.
-      const bool rises = number("maxmemory_hard") >= 2 * number("used_memory") + (1U << 30);
-      shards.back().limit = "memory for keys and search indexes";
-      shards.back().most =
-          rises ? number("process_memory_limit") / 4 * 3 : number("maxmemory_hard");
+      const Result<Memory> memory = MemoryOf(shard);
+      if (!memory.ok()) return memory.status();
+      shards.push_back(memory.value());
     }
     for (const SlotMove& move : moves_) {
       const uint64_t used = shards[move.from].used;
@@ -220,15 +226,17 @@ class Rebalancing {
   // Clients may have filled the target since the plan was made.
   Status CheckRoomFor(const SlotMove& move) {
     const Result<ShardStatus> target = job_.FindShard(ids_[move.to]);
-    const NodeStatus* const leader = target.ok() ? target.value().Leader() : nullptr;
-    if (leader == nullptr) return NotYet("a leader of shard " + ids_[move.to]);
-    const uint64_t most = resp::ParseUnsigned(leader->Info("maxmemory")).value_or(0);
+    if (!target.ok()) return NotYet("a current map of the shards");
+    if (target.value().Leader() == nullptr) return NoLeaderYet(target.value());
+    const Result<Memory> found = MemoryOf(target.value());
+    if (!found.ok()) return found.status();
+    const Memory& memory = found.value();
     const uint64_t gained = WeightOf(bytes_, SlotSet::Of(move.range));
-    const uint64_t needed = resp::ParseUnsigned(leader->Info("used_memory")).value_or(0) + gained;
-    if (most == 0 || gained == 0 || needed <= most) return Status::Ok();
+    const uint64_t needed = memory.used + gained;
+    if (memory.most == 0 || gained == 0 || needed <= memory.most) return Status::Ok();
     return Refusal(target.value().Name() + " would need " + std::to_string(needed) +
-                   " bytes with the slots " + move.range.Text() + ", and its maxmemory is " +
-                   std::to_string(most) +
+                   " bytes with the slots " + move.range.Text() + ", and its " + memory.limit +
+                   " is " + std::to_string(memory.most) +
                    ". Raise that, or add --force to let its policy evict keys");
   }
 
