@@ -47,7 +47,7 @@ std::string SplitRefusal(const Node& node, int64_t shard,
                          const raft::Configuration::Ids& founders) {
   const Config& config = node.config();
   if (!IsHighestShard(node) || shard != config.shard_number + 1)
-    return "ERR only the shard with the highest number can split, and the new one gets the next";
+    return std::string(kErrNotLastShard);
   const auto is_own_seed = [&](NodeId id) {
     const std::optional<NodeAddress> place = node.neighbours().PlaceOf(id);
     return place && HasPeer(config.cluster_nodes, *place);

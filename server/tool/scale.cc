@@ -10,6 +10,7 @@
 
 #include "resp/format.h"
 #include "server/config/cluster_nodes.h"
+#include "server/config/shard_ids.h"
 #include "server/tool/commands.h"
 #include "server/tool/rebalance.h"
 #include "store/keyspace/feature.h"
@@ -92,14 +93,14 @@ class Scaling {
       if (!parent.ok() || job_.shards().size() != highest_) return Status::Ok();
       Status status = Split(parent.value(), number);
       // Another run was faster.
-      if (status.message().find("only the shard with the highest number") != std::string::npos)
+      if (status.message().find(kErrNotLastShard) != std::string::npos)
         return NotYet("the new shard");
       return status;
     });
   }
 
   Status Split(const ShardStatus& parent, const std::string& number) {
-    if (parent.Leader() == nullptr) return NotYet("a leader of " + parent.Name());
+    if (parent.Leader() == nullptr) return NoLeaderYet(parent);
     if (parent.Leader()->Number("feature_level") < store::kShardNumberLevel) {
       return NotYet("feature level " + std::to_string(store::kShardNumberLevel) +
                     ": upgrade all nodes, and finalize the upgrade");
