@@ -49,7 +49,7 @@ Status PeerLinks::Start(const Address& self) {
 void PeerLinks::SetPeers(std::vector<NodeAddress> peers) {
   peers_ = std::move(peers);
   for (const std::shared_ptr<Heard>& heard : heard_) {
-    if (heard->greeted() && !node_->neighbours().Admits(heard->from())) {
+    if (heard->greeted() && !node_->neighbours().Admits(heard->hello().Announced())) {
       heard->Close();
     }
   }

@@ -4,10 +4,7 @@
 #include <utility>
 
 #include "server/config/cluster_id.h"
-#include "server/config/cluster_nodes.h"
-#include "server/config/shard_ids.h"
 #include "server/node/cluster/neighbours.h"
-#include "server/node/topology/shard_map_cache.h"
 #include "server/node/topology/shard_search.h"
 
 namespace kvorum::server {
@@ -15,16 +12,6 @@ namespace {
 
 Admission Refusal(std::string caller, bool was_removed = false) {
   return {was_removed ? LinkVerdict::kYouWereRemoved : LinkVerdict::kRefused, std::move(caller)};
-}
-
-// During a partition, another shard may draw an id below one that this shard removes. Only this
-// shard's founders were members with another shard's number, and they were at its seeds.
-bool IsOfOtherShard(const Node& node, const Hello& hello) {
-  const Config& config = node.config();
-  const uint64_t id = hello.from.value();
-  return config.auto_id && node.groups().records().size() > 1 && id > kIdsPerRound &&
-         id % kIdsPerRound != config.shard_number &&
-         !HasPeer(config.cluster_nodes, hello.Announced());
 }
 
 }  // namespace
@@ -45,19 +32,18 @@ Admission Admit(Node& node, disk::Acquaintances& met, const PeerCall& call) {
     node.rivals().Suspect(call.addresses);
     return Refusal("another cluster's " + caller);
   }
-  const bool is_removed_id = neighbours.WasRemoved(hello.from);
-  const bool is_foreign = is_removed_id && IsOfOtherShard(node, hello);
+  const bool was_removed = neighbours.WasRemoved(hello.Announced());
   const bool knocks = hello.kind == LinkKind::kKnock;
   if (hello.to != node.config().node_id && !(knocks && hello.to == NodeId())) {
     node.shard_search().CalledBy(call.addresses);
     // While the caller was away, all members that it knows may have been replaced.
     return Refusal(caller + ", which looks for node " + std::to_string(hello.to.value()),
-                   node.config().auto_id && is_removed_id && !is_foreign);
+                   node.config().auto_id && was_removed);
   }
   // A knock carries nothing. RAFT ADD then tells an older release which one it needs.
   if (knocks) return {};
-  if (!neighbours.Admits(hello.from) && !is_foreign)
-    return Refusal(caller + ", which is not a member", is_removed_id);
+  if (!neighbours.Admits(hello.Announced()))
+    return Refusal(caller + ", which is not a member", was_removed);
   if (!call.encrypts && DemandsEncryption(node)) {
     return Refusal(caller + ", which does not encrypt: that needs Kvorum " +
                    std::string(store::ReleaseOf(store::kEncryptedLevel)) + " or newer");

@@ -156,7 +156,9 @@ std::string Pod::Reply(const std::vector<std::string>& argv,
 void Pod::Dial() {
   if (node_ == nullptr || ended()) return;
   for (const auto& [id, peer] : std::map(links_)) {
-    if (!Reaches(*peer) || !node_->neighbours().Admits(id)) Unlink(*peer);
+    server::NodeAddress caller = peer->config_.Self();
+    caller.id = id;
+    if (!Reaches(*peer) || !node_->neighbours().Admits(caller)) Unlink(*peer);
   }
   for (const server::NodeAddress& address : node_->neighbours().PeersOfAllGroups()) {
     if (links_.contains(address.id)) continue;

@@ -367,9 +367,9 @@ TEST_F(Group, ARemovedNodeSaysSoAndSendsItsClientsAway) {
   EXPECT_EQ(group_.at(follower_).node().neighbours().Peers().size(), 0u);
   EXPECT_EQ(group_.at(leader_).node().neighbours().Peers().size(), 1u);
   // A node that uses the removed id is told so. One that uses this node's own id is only refused.
-  EXPECT_TRUE(group_.at(leader_).node().neighbours().WasRemoved(NodeId(follower_)));
-  EXPECT_FALSE(group_.at(leader_).node().neighbours().Admits(NodeId(leader_)));
-  EXPECT_FALSE(group_.at(leader_).node().neighbours().WasRemoved(NodeId(leader_)));
+  EXPECT_TRUE(group_.at(leader_).node().neighbours().WasRemoved({NodeId(follower_)}));
+  EXPECT_FALSE(group_.at(leader_).node().neighbours().Admits({NodeId(leader_)}));
+  EXPECT_FALSE(group_.at(leader_).node().neighbours().WasRemoved({NodeId(leader_)}));
 }
 
 // The node was down, so its own log does not contain the removal.

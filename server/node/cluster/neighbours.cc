@@ -5,6 +5,7 @@
 
 #include "disk/identity.h"
 #include "server/config/cluster_nodes.h"
+#include "server/config/shard_ids.h"
 #include "server/node/session/session.h"
 #include "server/startup/founding.h"
 
@@ -147,11 +148,21 @@ bool Neighbours::PeersChanged() {
   return true;
 }
 
-bool Neighbours::Admits(NodeId id) const {
-  return id != NodeId() && id != around_.config().node_id && !WasRemoved(id);
+bool Neighbours::Admits(const NodeAddress& caller) const {
+  return caller.id != NodeId() && caller.id != around_.config().node_id && !WasRemoved(caller);
 }
 
-bool Neighbours::WasRemoved(NodeId id) const {
+// During a partition, another shard may draw an id below one that this shard removes. Only this
+// shard's founders were members with another shard's number, and they were at its seeds.
+bool Neighbours::IsOfOtherShard(const NodeAddress& caller) const {
+  const Config& config = around_.config();
+  const uint64_t id = caller.id.value();
+  return config.auto_id && groups_.records().size() > 1 && id > kIdsPerRound &&
+         id % kIdsPerRound != config.shard_number && !HasPeer(config.cluster_nodes, caller);
+}
+
+bool Neighbours::WasRemoved(const NodeAddress& caller) const {
+  const NodeId id = caller.id;
   // Only the committed configuration counts: a node that leaves may lead until then.
   const raft::Core& core = around_.member().core();
   const raft::Configuration& committed = core.ConfigurationAt(core.commit());
@@ -160,7 +171,7 @@ bool Neighbours::WasRemoved(NodeId id) const {
   if (groups_.far_nodes().contains(id) || committed.group.epoch != groups_.epoch()) return false;
   if (groups_.IsOfRetiredShard(id)) return false;
   return id != NodeId() && id <= committed.removed_up_to && !committed.Contains(id) &&
-         core.ProgressOf(id) == nullptr;
+         core.ProgressOf(id) == nullptr && !IsOfOtherShard(caller);
 }
 
 Result<std::string> Neighbours::Meet(disk::Acquaintances& met, NodeId other, uint64_t incarnation,

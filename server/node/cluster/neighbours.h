@@ -76,8 +76,8 @@ class Neighbours {
   bool PeersChanged();
   // Whether this node listens to another one. A stranger may belong to a configuration that is not
   // here yet, unless it was removed earlier.
-  [[nodiscard]] bool Admits(NodeId id) const;
-  [[nodiscard]] bool WasRemoved(NodeId id) const;
+  [[nodiscard]] bool Admits(const NodeAddress& caller) const;
+  [[nodiscard]] bool WasRemoved(const NodeAddress& caller) const;
   // Checks that both nodes still have the data directories that they have met before. "" or why
   // not. If others know this node with another directory, it halts for good. A node that is no
   // member may belong to another cluster, and causes that only with the cluster's `secret`, and
@@ -106,6 +106,7 @@ class Neighbours {
 
  private:
   [[nodiscard]] Address PlainAddressOf(NodeId id) const;
+  [[nodiscard]] bool IsOfOtherShard(const NodeAddress& caller) const;
   void LearnMembers();
   void ReportMembers();
   void ReportLoss();
