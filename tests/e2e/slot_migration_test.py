@@ -87,6 +87,9 @@ class SlotMigration(unittest.TestCase):
         self.assertEqual(self.restored(backup)("MSET", "a", 1, "b", 2), "OK")
         cluster.divide(3, cluster.add_learners(3, 1), "SLOTS", 0, 8191, "FORCE")
         self.assertEqual(content(self.proxy(4)), before)
+        (learner,) = cluster.add_learners(4, 1)
+        self.assertEqual(content(self.proxy(learner)), before)
+        self.assertNotIn("was retired", cluster.log_tail(learner, lines=1000), "the first shard was never its own")
 
     def test_a_job_outlasts_both_leaders_and_shows_everywhere(self):
         cluster = self.start(size=3)

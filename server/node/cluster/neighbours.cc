@@ -263,7 +263,9 @@ bool Neighbours::Look() {
   if (removal) ReportRemoval();
   const bool superseded = !superseded_told_ && groups_.IsSuperseded();
   if (superseded) ReportSuperseded();
-  const bool retired = groups_.IsRetired() && !std::exchange(retirement_told_, true);
+  // A new node may take a retired shard for its own until its log has reached its admission.
+  const bool retired =
+      groups_.IsRetired() && groups_.IsMember() && !std::exchange(retirement_told_, true);
   if (retired) {
     around_.Happened({"retired", core.term(), {}});
     around_.host().Log(Host::Level::kWarning, "this node's shard was retired: stop the node");
