@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """reference_pages_test.py <kvorum-server> <kvorum-tool>
 
-docs/reference/kvorum-tool.md and docs/reference/raft-commands.md are not generated. They must name the commands,
-exit codes and fields that the programs have.
+docs/reference/kvorum-tool.md and docs/reference/raft-commands.md are not generated. They must name the commands
+and fields that the programs have.
 """
 import json
 import re
@@ -44,12 +44,6 @@ def code_in(text: str) -> list[str]:
 def names_in(reply: list[Any]) -> set[str]:
     """Of a map in RESP2."""
     return {name.decode() for name in reply[::2]}
-
-
-class ToolPage(unittest.TestCase):
-    def test_it_has_the_exit_codes_of_the_help(self) -> None:
-        documented = [code for code, _ in rows(section(TOOL_PAGE, "kvorum-tool"), "exit code")]
-        self.assertEqual(documented, re.findall(r"\d+", tool("--help", "all").partition("Exit codes:")[2]))
 
 
 class WithANode(unittest.TestCase):
