@@ -38,6 +38,7 @@ def parse(argv):
     parser.add_argument("--table", action="store_true", help="print one Markdown table")
     parser.add_argument("--cpu", action="store_true",
                         help="with --table: the CPU time of the busiest process, relative to the first system's")
+    parser.add_argument("--latency", action="store_true", help="with --table: also each system's rate, p50 and p99")
     parser.add_argument("--rounds", type=int, default=10)
     parser.add_argument("--duration", type=float, default=0.5, help="seconds of each load")
     parser.add_argument("--keys", type=int, default=100000)
@@ -51,8 +52,8 @@ def parse(argv):
     arguments.base = known.get(arguments.base)
     if unknown:
         parser.error(f"--loads: no such load: {', '.join(unknown)}")
-    if arguments.cpu and not arguments.table:
-        parser.error("--cpu needs --table")
+    if (arguments.cpu or arguments.latency) and not arguments.table:
+        parser.error("--cpu and --latency need --table")
     if arguments.rounds < 1:
         parser.error("--rounds: at least 1")
     arguments.loads = [known[name] for name in arguments.loads.split(",")]
@@ -96,6 +97,13 @@ def cell(rounds: list[dict[str, float]], first: list[dict[str, float]]) -> str:
     return f"{rate}<br>{' + '.join(f'{us:.1f}' if us < 10 else f'{us:.0f}' for us in parts)} µs"
 
 
+def latency_cell(rounds: list[dict[str, float]], first: list[dict[str, float]]) -> str:
+    """The usual cell with the system's own rate, and below it the medians of the rounds' p50 and p99."""
+    rate, p50, p99 = (statistics.median(figure[what] for figure in rounds) for what in ("per_s", "p50", "p99"))
+    own_rate = "" if rounds is first else f"{rate:,.0f}/s, "
+    return f"{own_rate}{cell(rounds, first)}<br>{p50 / 1000:.2f}; {p99 / 1000:.1f} ms"
+
+
 def cpu_cell(rounds: list[dict[str, float]], first: list[dict[str, float]]) -> str:
     """The CPU time of the busiest process for a request, and below it the rate."""
     if rounds is first:
@@ -109,7 +117,7 @@ def cpu_cell(rounds: list[dict[str, float]], first: list[dict[str, float]]) -> s
 def report(arguments: argparse.Namespace, title: str, rounds: list[list[dict[str, float]]],
            bases: list[list[dict[str, float]]]) -> None:
     if arguments.table:
-        shown = cpu_cell if arguments.cpu else cell
+        shown = cpu_cell if arguments.cpu else latency_cell if arguments.latency else cell
         print(f"| {title} | {' | '.join(shown(figures, rounds[0]) for figures in rounds)} |", flush=True)
         return
     print(f"{title}, relative to {arguments.systems[0].title}:")

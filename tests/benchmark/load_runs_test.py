@@ -190,6 +190,11 @@ class ProgramsTest(unittest.TestCase):
         self.assertIn("GET, 50 clients, relative to Kvorum, 1 node:", said)
         self.assertEqual(said.count("processor time"), 2 * 3, said)
 
+    def test_in_turn_with_latencies(self):
+        said = self.run_tiny("in_turn.py", "--table", "--latency", "roofline", "kvorum-1", "--loads", "get-50",
+                             "--rounds", "1", "--duration", "0.1", "--keys", "500")
+        self.assertRegex(said, r"\| [\d,]+/s, \*\*[\d.]+\*\* [^|]* µs<br>[\d.]+; [\d.]+ ms \|\n")
+
     def test_in_turn_relative_to_another_load(self):
         said = self.run_tiny("in_turn.py", "kvorum-1", "--loads", "read-only-multi", "--base", "two-gets",
                              "--rounds", "1", "--duration", "0.1", "--keys", "500")
