@@ -59,9 +59,10 @@ std::string SplitRefusal(const Node& node, int64_t shard,
 
 std::string RetirementRefusal(const Node& node) {
   const Config& config = node.config();
-  return config.auto_id && config.shard_number < node.groups().records().size()
-             ? "ERR with node-id auto, only the shard with the highest number can retire"
-             : "";
+  if (!config.auto_id) return "";
+  if (config.shard_number < node.groups().records().size())
+    return "ERR with node-id auto, only the shard with the highest number can retire";
+  return KnowsAllIds(node) ? "" : "TRYAGAIN a split or slot migration of this shard is under way";
 }
 
 bool KnowsAllIds(const Node& node) {

@@ -9,4 +9,6 @@ kvorum_seeded_test(sim_pods_operations SEEDS 40 LABELS sim COMMAND kvorum-pods o
 kvorum_seeded_test(sim_pods_shards SEEDS 20 LABELS sim COMMAND kvorum-pods shards FIRST COUNT)
 # One shard replaces all its members during a partition, while the other removes higher ids.
 add_test(NAME sim_pods_shards_meet_again COMMAND kvorum-pods shards 10812 1)
-set_tests_properties(sim_pods_shards_meet_again PROPERTIES LABELS sim)
+# RAFT RETIRE reaches a shard that is splitting off the next one.
+add_test(NAME sim_pods_shards_retire_in_split COMMAND kvorum-pods shards 21023 1)
+set_tests_properties(sim_pods_shards_meet_again sim_pods_shards_retire_in_split PROPERTIES LABELS sim)

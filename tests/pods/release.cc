@@ -89,8 +89,9 @@ int Release::NumberOf(const raft::Configuration& members, NodeId id) const {
 void Release::Observe(const Pod& pod) {
   const raft::Core& core = pod.node()->member().core();
   const store::GroupState& applied = pod.node()->machine().group();
-  if (applied.own.retired && !std::exchange(shards_.at(applied.own.branch).retired, true))
-    world_.Count("retirements");
+  const bool retires =
+      applied.own.retired && !std::exchange(shards_.at(applied.own.branch).retired, true);
+  if (retires) world_.Count("retirements");
   // A new shard exists before it has committed anything.
   for (const auto& [branch, record] : applied.others) {
     if (shards_.contains(branch)) continue;
@@ -102,6 +103,8 @@ void Release::Observe(const Pod& pod) {
   }
   const raft::Configuration& committed = core.ConfigurationAt(core.commit());
   if (!committed.addresses.empty()) Note(committed, core.commit());
+  if (retires && Shards().contains(shards_.at(applied.own.branch).number + 1))
+    world_.Fail(pod.State() + ": its shard retires before the next one");
 }
 
 void Release::Note(const raft::Configuration& members, Index commit) {

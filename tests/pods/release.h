@@ -7,7 +7,8 @@
 // 2. an id belongs to one data directory in the whole cluster
 // 3. a read gets every acknowledged write or an error, so a lost shard's slots are never empty
 // 4. no member gives up its data directory because it is told that it was removed
-// 5. a pod votes only in its own shard, and is a member of another one only before its own exists.
+// 5. a pod votes only in its own shard, and is a member of another one only before its own exists
+// 6. the numbers of the shards have no gap.
 #pragma once
 
 #include <array>
@@ -24,7 +25,7 @@ inline constexpr int kMostShards = 4;
 
 class Release {
  public:
-  // What is committed in a shard's log, as the best informed pod has seen it.
+  // The committed state of a shard's log, as the best informed pod has seen it.
   struct Shard {
     int number = 0;
     Index index;  // of `members`

@@ -26,7 +26,7 @@ void ScaleJob::Step() {
   if (world_.now().boot_us < next_step_at_) return;
   next_step_at_ = world_.now().boot_us + rng_.Between(0, kSecond);
   const std::map<int, Shard> shards = release_.Shards();
-  if (shards.empty()) return;
+  if (shards.empty() || !world_.failure().empty()) return;
   const Shard& last = shards.rbegin()->second;
   if (last.number < shards_) return Split(last);
   const SlotSet& slots = last.members.group.slots;
