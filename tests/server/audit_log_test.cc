@@ -166,6 +166,8 @@ TEST_F(Audit, SecretsAreHiddenAlsoInMistypedCommands) {
   EXPECT_EQ(Shown("ACL SETUSER u>secret"), "args:[u(redacted)]");
   EXPECT_EQ(Shown("CONFIG GET max* requirepass secret"), "args:[max*,requirepass,(redacted)]");
   EXPECT_EQ(Shown("XCAPTURE s PREFIX p VALUES"), "args:[PREFIX,p,VALUES],keys:[s]");
+  EXPECT_EQ(Shown("FT.DROPINDEX i DD"), "args:[i,DD]");
+  EXPECT_EQ(Shown("FT.SEARCH i secret"), "");
   EXPECT_EQ(Shown("FUNCTION LOAD REPLACE \"return 1\""),
             "args:[e0e1f9fabfc9d4800c877a703b823ac0578ff8db]");
   EXPECT_EQ(Shown("ACL DRYRUN u SET k secret"), "args:[u]");

@@ -96,7 +96,9 @@ std::vector<std::string> AuditedArguments(const store::CommandRow& row, store::A
                                           const store::User* sender) {
   if (store::RuleIn(row, argv, 0)) return {argv.begin() + 2, argv.end()};
   const bool is_scripting = row.topic() == store::Topic::kScripting;
-  if (!is_scripting && !row.Has(store::kFlagAdmin) && row.opcode != store::Opcode::kSwapdb)
+  const bool defines_index = row.topic() == store::Topic::kSearch && row.Has(store::kFlagAudited);
+  if (!is_scripting && !defines_index && !row.Has(store::kFlagAdmin) &&
+      row.opcode != store::Opcode::kSwapdb)
     return {};
   const store::Argv args = argv.subspan(row.name == row.ShortName() ? 1 : 2);
   if (args.empty()) return {};
