@@ -62,7 +62,10 @@ class Dump {
     batch_.push_back(record);
     if (record.type != RecordType::kCommit) return;
     for (const Record& one : batch_) {
-      if (one.type == RecordType::kEntry && one.index.value() < options_.from_index) continue;
+      const bool is_entry = one.type == RecordType::kEntry;
+      if (is_entry ? one.index.value() < options_.from_index
+                   : lines_ == 0 && options_.from_index > 0)
+        continue;
       if (lines_ == options_.limit) break;
       PrintRecord(file, record.commit.batch, one, out_);
       ++lines_;

@@ -14,7 +14,7 @@
 namespace kvorum::disk {
 
 struct DumpOptions {
-  uint64_t from_index = 0;      // entries below this index are left out
+  uint64_t from_index = 0;      // the dump begins with this entry, and omits lower ones
   uint64_t limit = UINT64_MAX;  // lines
 };
 
