@@ -148,7 +148,7 @@ bool ConfigSet(Config& config, std::span<const std::pair<std::string_view, std::
     if (std::count_if(pairs.begin(), pairs.end(), same) > 1) {
       return fail(name, "duplicate parameter");
     }
-    if (!directive->runtime) return fail(name, "can't set immutable config");
+    if (!directive->runtime && !directive->repeats) return fail(name, "can't set immutable config");
     if (std::string fault = directive->set(changed, {&value, 1}); !fault.empty()) {
       return fail(name, fault);
     }

@@ -392,12 +392,12 @@ constexpr Directive kListeners[] = {
         "proxy-port",
         "Plaintext port for standalone clients. Followers forward their commands. 0: off."),
     {.name = "cluster-enabled",
-     .doc = "no: on a node without a peer port, port and tls-port serve standalone clients.",
+     .doc = "With no, port and tls-port of a node without a peer port serve standalone clients.",
      .set = SetYesNo<&C::cluster_enabled>,
      .get = [](const Config& config) { return std::string(config.is_standalone ? "no" : "yes"); },
-     .runtime = true,
      .why = "it applies only at the start of a node without a peer port; use proxy-port for "
-            "standalone clients"},
+            "standalone clients",
+     .repeats = true},
     {.name = "proxy-protocol-from",
      .doc = "Addresses or networks of load balancers, which must send the PROXY protocol's header "
             "on the proxy ports. Empty: off.",
@@ -492,7 +492,8 @@ constexpr Directive kClientBuffers[] = {
         kRuntime),
     {"maxmemory-clients",
      "Limit for all client buffers together: bytes, or a percentage of maxmemory. 0: no limit. "
-     "auto: a quarter of the machine's memory, or less if the data nearly fills it.",
+     "auto: a quarter of the machine's memory, or less if the data nearly fills it. "
+     "CONFIG GET then shows the present limit.",
      SetClientMemory, GetClientMemory, kRuntime},
     Bytes<&C::output_soft_limit, 64 * 1024, kMaxBytes>(
         "output-soft-limit",

@@ -47,6 +47,7 @@ struct Directive {
   // Why the value that `get` returns is not the one that was given, or what to write instead. With
   // it, `set` takes values that Redis takes and this server cannot have, and leaves its own.
   std::string_view why = {};
+  bool repeats = false;  // without `runtime`: CONFIG SET accepts the value that it has anyway
   std::string_view topic = {};  // its heading in --help; set by Directives()
 };
 

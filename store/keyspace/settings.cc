@@ -153,7 +153,7 @@ constexpr SettingRow kSettings[] = {
      100,
      1,
      int64_t{1} << 30,
-     "The capacity of the first layer of such a filter, in items.",
+     "The capacity of the first layer of a Bloom filter without a given size, in items.",
      {},
      kModulesLevel},
     {Setting::kBfExpansionFactor,

@@ -4,6 +4,7 @@
 
 Usage: configuration_test.py <kvorum-server> [unittest arguments]"""
 import os
+import re
 import shutil
 import signal
 import socket
@@ -14,6 +15,7 @@ import unittest
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from kvorum_cluster import Client, ReplyError, die_with_parent, free_port, wait_until  # noqa: E402
+from kvorum_manual import DOCS  # noqa: E402
 
 SERVER = os.path.abspath(sys.argv.pop(1))
 REDIS = shutil.which("redis-server")
@@ -145,11 +147,22 @@ class FromRedis(InAFolder):
     def test_config_set_takes_the_values_that_the_server_has_anyway(self) -> None:
         self.start("--port", str(self.port))
         client = self.answers()
-        for name, value in ("appendfsync", "always"), ("appendonly", "yes"), ("daemonize", "no"):
+        for name, value in (("appendfsync", "always"), ("appendonly", "yes"), ("daemonize", "no"),
+                            ("cluster-enabled", "yes")):
             for spelling in value, value.upper():
                 self.assertEqual(client("CONFIG", "SET", name, spelling), "OK")
             self.assertEqual(client("CONFIG", "GET", name)[1].decode(), value)
         self.assertRaisesRegex(ReplyError, "majority", client, "CONFIG", "SET", "appendfsync", "everysec")
+
+    def test_switches_that_the_manual_calls_changeable_can_be_flipped(self) -> None:
+        self.start("--port", str(self.port))
+        page = (DOCS / "configuration.md").read_text("utf-8")
+        switches = re.findall(r"^\| `([\w-]+)` \| `(yes|no)` \| yes \|", page, re.M)
+        self.assertGreater(len(switches), 5)
+        client = self.answers()
+        for name, default in switches:
+            for value in "no" if default == "yes" else "yes", default:
+                self.assertEqual(client("CONFIG", "SET", name, value), "OK", name)
 
     def test_check_config_starts_nothing(self):
         path = self.write("a.conf", f"port {self.port}\nreplicaof 10.0.0.1 6379\nprot 1\n")

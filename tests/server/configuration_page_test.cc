@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // docs/configuration.md ends with the tables of all directives. They must say what the code says.
-// With KVORUM_REWRITE=1 the test writes them anew.
+// With KVORUM_REWRITE=1 the test rewrites them.
 #include <gtest/gtest.h>
 
 #include <array>
@@ -31,7 +31,7 @@ applied, except for most directives that have no effect.
 | status in Kvorum | meaning |
 |---|---|
 | no effect | Accepted with any value that Redis accepts, and ignored. |
-| always `VALUE` | Accepted with any value, but the server always behaves as if it were set to `VALUE`. |
+| fixed at `VALUE` | Accepted with any value, but the server always behaves as if it were set to `VALUE`. |
 | differs | Accepted with any value, but not applied. The note says what happens, or what to set instead. |
 | must be ..., refused | The server does not start if the directive has another value than the one shown or, for "refused", if it is set at all. |
 
@@ -79,7 +79,7 @@ std::string UnappliedCells(const Directive& directive) {
   const std::string own = directive.get(Config());
   std::string status = "no effect";
   if (directive.fate == Fate::kDiffers)
-    status = own.empty() || directive.adds ? "differs" : "always `" + own + "`";
+    status = own.empty() || directive.adds ? "differs" : "fixed at `" + own + "`";
   if (directive.fate == Fate::kRefused) status = own.empty() ? "refused" : "must be `" + own + "`";
   return " | " + status + LastCell(directive.why);
 }
