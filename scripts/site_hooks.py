@@ -4,6 +4,8 @@
 The navigation comes from the index. Linked files outside docs/ are copied below repository/, so that the site
 needs no other host. Lists and tables are translated into the dialect of Python-Markdown.
 """
+import html
+import json
 import os
 import re
 from pathlib import Path
@@ -20,6 +22,9 @@ OUTSIDE = "repository/"
 # Matches code too, so that what looks like a link in it is passed over.
 LINK = re.compile(r"```.*?```|`[^`]*`|\]\((?P<path>[\w./-]+)(?=[#)])", re.S)
 ITEM = re.compile(r"(?:-|\d+\.) ")
+DIRECTIVES = "configuration.md"
+DIRECTIVE_ROW = re.compile(r"^\| (?P<names>`(?P<name>[\w-]+)`[^|]*) \| (?P<default>[^|]*) \| (?P<runtime>(?:yes|no)[^|]*) "
+                           r"\| (?P<text>.*) \|$", re.M)
 RENDERED = (".md", ".svg", ".png")
 DOWNLOADS = (".json", ".yml")  # such as the dashboard and the alert rules
 
@@ -121,4 +126,17 @@ def on_page_markdown(markdown: str, page: Page, **_: object) -> str:
             return found[0]
         return "](" + os.path.relpath(uri_of(target_of(Path(source), found["path"])), Path(uri).parent)
 
+    if uri == DIRECTIVES:
+        markdown = DIRECTIVE_ROW.sub(lambda row: f'| <span id="directive-{row["name"]}"></span>{row[0][2:]}', markdown)
     return in_python_markdown(LINK.sub(relinked, markdown))
+
+
+def on_post_build(config: MkDocsConfig) -> None:
+    """The theme indexes only whole sections, so each directive gets an entry of its own."""
+    path = Path(config.site_dir, "search/search_index.json")
+    index = json.loads(path.read_text("utf-8"))
+    for row in DIRECTIVE_ROW.finditer((DOCS / DIRECTIVES).read_text("utf-8")):
+        text = f"Default: {row['default']}. Changes at runtime: {row['runtime']}. {row['text']}".replace("`", "")
+        index["docs"].append({"location": f"configuration.html#directive-{row['name']}",
+                              "title": row["names"].replace("`", ""), "text": f"<p>{html.escape(text)}</p>"})
+    path.write_text(json.dumps(index), "utf-8")
