@@ -199,7 +199,7 @@ class Rebalancing {
     return memory;
   }
 
-  // What the sample has missed in a source may be one huge key among those that move.
+  // The bytes that the sample has missed in a source may be one huge key among those that move.
   [[nodiscard]] Status CheckMemory() {
     std::vector<Memory> shards;
     for (const ShardStatus& shard : job_.shards()) {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a node must know to run FT.* commands in several shards
+// The facts that a node needs to run FT.* commands in several shards
 // (server/node/cross_shard/search_fan_out.h).
 #pragma once
 
@@ -13,7 +13,7 @@
 
 namespace kvorum::store::search {
 
-// What a client's request needs of all shards.
+// The work that a client's request needs of all shards.
 enum class Spread : uint8_t {
   kNone,
   kQuery,     // a part of each (store/search/parts.h)
@@ -31,7 +31,7 @@ inline constexpr std::string_view kOnlyCheck = "CHECK";
 // The arguments without those that a form has added.
 [[nodiscard]] Argv ClientWordsOf(const CommandRow& row, Argv argv);
 
-// What a check has found. The deletion names both, because an alias or a name can pass to another
+// The result of a check. The deletion names both, because an alias or a name can pass to another
 // index meanwhile.
 struct CheckedIndex {
   std::string name;

@@ -53,7 +53,7 @@ void Release::Started(const Pod& pod, uint64_t incarnation) {
     world_.Fail(NameOf(known->first) + " has a second data directory");
 }
 
-// A new member that has never heard of its cluster starts anew too, but has no data to give up.
+// A new member that has never heard of its cluster starts over too, but has no data to give up.
 void Release::StartsAnew(const Pod& pod) {
   if (!pod.node()->neighbours().Removed()) return;
   world_.Count("removed nodes that started anew");

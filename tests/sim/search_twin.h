@@ -22,7 +22,7 @@ class SearchTwin {
   SearchTwin(Lab& lab, bool has_faults);
 
   void WriteSomething();
-  // It may delete the documents, so no slots may be moving.
+  // The step may delete the documents, so no slots may be moving.
   void ChangeDefinitions();
   // No request goes to a node between these two calls.
   void Avoid(NodeId id);
