@@ -12,7 +12,7 @@ import unittest
 from pathlib import Path
 
 from kvorum_cluster import die_with_parent, free_port, wait_until
-from kvorum_manual import DOCS, recipe
+from kvorum_manual import DOCS, code_block, recipe
 
 SERVER = Path(sys.argv.pop(1)).resolve()
 PAGE = "getting-started.md"
@@ -54,6 +54,16 @@ class GettingStarted(unittest.TestCase):
             wait_until(lambda goal=goal: len(counts.read_text().split()) >= goal, "further increments")
         numbers = counts.read_text().split()
         self.assertEqual(numbers, [str(number + 1) for number in range(len(numbers))])
+
+    def test_the_task_pages_work_on_this_cluster(self) -> None:
+        self.shell("make cluster")
+        configure, status = recipe("develop/cache.md", "Run a cache")
+        self.assertIn("leader", self.shell(f"{code_block(PAGE, 'sh')}{configure} && {status}"))
+        for page in "develop/json.md", "develop/search.md":
+            dialogue = re.findall(r"^> (.*)\n((?:[^>`].*\n)+)", (DOCS / page).read_text("utf-8"), re.M)
+            self.assertGreater(len(dialogue), 5)
+            for command, reply in dialogue:
+                self.assertEqual(self.shell(f"redis-cli -p 6480 --no-raw <<'END'\n{command}\nEND"), reply, command)
 
 
 if __name__ == "__main__":
