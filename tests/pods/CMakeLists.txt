@@ -11,4 +11,7 @@ kvorum_seeded_test(sim_pods_shards SEEDS 20 LABELS sim COMMAND kvorum-pods shard
 add_test(NAME sim_pods_shards_meet_again COMMAND kvorum-pods shards 10812 1)
 # RAFT RETIRE reaches a shard that is splitting off the next one.
 add_test(NAME sim_pods_shards_retire_in_split COMMAND kvorum-pods shards 21023 1)
-set_tests_properties(sim_pods_shards_meet_again sim_pods_shards_retire_in_split PROPERTIES LABELS sim)
+# The replicas go down while a seed has lost its volume and the leader is cut off.
+add_test(NAME sim_pods_shards_put_back COMMAND kvorum-pods shards 22148 1)
+set_tests_properties(sim_pods_shards_meet_again sim_pods_shards_retire_in_split sim_pods_shards_put_back
+                     PROPERTIES LABELS sim)

@@ -39,7 +39,9 @@ class ShardRun {
   void CleanUp(int number);
   void Prune(int number);
   void EmptyUnknownVolumes();
+  void PutReplicasBack();
 
+  [[nodiscard]] bool Runs(int number, NodeId id) const;
   [[nodiscard]] bool MayLoseVolume(int number) const;
   void LoseAnyVolume(int number);
   void AwaitCriticalMoment();
@@ -56,6 +58,7 @@ class ShardRun {
   std::optional<ScaleJob> deleted_job_;
   Micros deleted_job_until_ = 0;
   std::map<const StatefulSet::Slot*, Micros> unknown_since_;
+  std::optional<Micros> leaderless_since_;
 };
 
 void ShardRun::Step() {
@@ -127,17 +130,40 @@ void ShardRun::EmptyUnknownVolumes() {
   }
 }
 
+// A leaving pod stops as a voter if a partition interrupts its demotion. If a seed has just lost
+// its volume, the shard then has no quorum until the operator brings that pod back.
+void ShardRun::PutReplicasBack() {
+  const auto is_stranded = [this](const auto& shard) {
+    const auto runs = [&](NodeId id) { return Runs(shard.first, id); };
+    return release_.LeaderOf(shard.second) == nullptr &&
+           std::ssize(shard.second.members.voters) > kSeeds &&
+           std::ranges::count_if(shard.second.members.voters, runs) < kSeeds;
+  };
+  const Micros now = world_.now().boot_us;
+  if (replicas_ > kSeeds || std::ranges::none_of(release_.Shards(), is_stranded))
+    return leaderless_since_.reset();
+  leaderless_since_ = leaderless_since_.value_or(now);
+  if (now - *leaderless_since_ <= kOperatorWaitsUs) return;
+  world_.Count("replicas put back");
+  replicas_ = kMostPods;
+  SetShards(shards_);
+  for (const auto& [number, shard] : release_.Shards()) release_.Set(number).Scale(replicas_);
+}
+
 // ---- faults -------------------------------------------------------------------------------------
 
-// Each member must have its volume and keep its pod, so that a majority of them remains.
+// The node has its volume, and keeps its pod.
+bool ShardRun::Runs(int number, NodeId id) const {
+  const StatefulSet& set = release_.Set(number);
+  const auto wanted = std::span(set.slots()).first(static_cast<size_t>(set.replicas()));
+  return std::ranges::any_of(wanted, [id](const StatefulSet::Slot& slot) {
+    return slot.pod != nullptr && slot.pod->node() != nullptr && slot.pod->config().node_id == id;
+  });
+}
+
+// Each member must run, so that a majority of them remains.
 bool ShardRun::MayLoseVolume(int number) const {
-  const auto runs = [&](NodeId id) {
-    const StatefulSet& set = release_.Set(number);
-    const auto wanted = std::span(set.slots()).first(static_cast<size_t>(set.replicas()));
-    return std::ranges::any_of(wanted, [id](const StatefulSet::Slot& slot) {
-      return slot.pod != nullptr && slot.pod->node() != nullptr && slot.pod->config().node_id == id;
-    });
-  };
+  const auto runs = [&](NodeId id) { return Runs(number, id); };
   if (!std::ranges::all_of(release_.MembersAt(number), runs)) return false;
   const std::map<int, Release::Shard> shards = release_.Shards();
   if (!shards.contains(number)) return true;
@@ -184,6 +210,7 @@ void ShardRun::InjectFault() {
     case 3:
       return set.CutOff(Later(20 * kSecond));
     case 4:
+      world_.Trace(slot.address.host + " is cut off");
       slot.isolated_until = Later(30 * kSecond);
       return;
     case 5:
@@ -232,6 +259,7 @@ bool ShardRun::AwaitHealth() {
   for (int round = 0; round < 3 * kMostShards; ++round) {
     const auto has_advanced = [&, before = release_.Shards().size()] {
       EmptyUnknownVolumes();
+      PutReplicasBack();
       return is_healthy() || needs_cleanup() != 0 || release_.Shards().size() != before;
     };
     if (!world_.Await(has_advanced, what)) return false;
