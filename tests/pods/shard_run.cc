@@ -81,14 +81,18 @@ void ShardRun::SetShards(int shards) {
 
 // As in the manual, or by deleting one claim after the other while the pods run.
 void ShardRun::CleanUp(int number) {
-  // The operator has seen in `kvorum-tool status` that the shard is gone.
-  const auto has_heard = [this](const Pod* pod) {
-    const server::ShardMapCache& map = pod->node()->groups();
-    return pod->config().shard_number == 1 && map.records().size() == release_.Shards().size();
+  // `kvorum-tool status` has succeeded without listing the shard. A pod that is cut off may never
+  // have heard of it, so each shard's leader must agree.
+  const auto has_heard = [this](const auto& shard) {
+    const Pod* const leader = release_.LeaderOf(shard.second);
+    return leader != nullptr &&
+           leader->node()->groups().records().size() == release_.Shards().size();
   };
-  if (!world_.Await([&] { return std::ranges::any_of(release_.Nodes(), has_heard); },
-                    "the first shard knows of the retirement"))
-    return;
+  const auto all_have_heard = [&] {
+    PutReplicasBack();
+    return std::ranges::all_of(release_.Shards(), has_heard);
+  };
+  if (!world_.Await(all_have_heard, "the other shards know of the retirement")) return;
   world_.Count("cleanups");
   StatefulSet& set = release_.Set(number);
   const bool stops = rng_.OneIn(1, 2) && !release_.Shards().contains(number);
