@@ -23,8 +23,8 @@ OUTSIDE = "repository/"
 LINK = re.compile(r"```.*?```|`[^`]*`|\]\((?P<path>[\w./-]+)(?=[#)])", re.S)
 ITEM = re.compile(r"(?:-|\d+\.) ")
 DIRECTIVES = "configuration.md"
-DIRECTIVE_ROW = re.compile(r"^\| (?P<names>`(?P<name>[\w-]+)`[^|]*) \| (?P<default>[^|]*) \| (?P<runtime>(?:yes|no)[^|]*) "
-                           r"\| (?P<text>.*) \|$", re.M)
+DIRECTIVE_ROW = re.compile(r"^\| (?P<names>`(?P<name>[\w-]+)`[^|]*) \| (?P<default>[^|]*) "
+                           r"\| (?P<runtime>(?:yes|no)[^|]*) \| (?P<text>.*) \|$", re.M)
 RENDERED = (".md", ".svg", ".png")
 DOWNLOADS = (".json", ".yml")  # such as the dashboard and the alert rules
 
