@@ -135,7 +135,7 @@ class Content(unittest.TestCase):
         """Keys and the arguments of administration are binary. All other arguments have the marker."""
         name, arity, flags = row[0].split(b"|"), row[1], row[2]
         count = (arity if arity > 0 else 2 - arity) - len(name)
-        if "admin" in flags or name == [b"swapdb"]:
+        if "admin" in flags or name == [b"swapdb"] or (name[0].startswith(b"ft.") and "write" in flags):
             return name + [BINARY] * count
         values = [f"{MARKER} {i}".encode() for i in range(count)]
         keys = values[row[3] - len(name):(row[4] % (count + len(name))) - len(name) + 1:row[5]] if row[3] else []
