@@ -121,7 +121,8 @@ class DrawnDisks : public testing::TestWithParam<uint64_t> {
       EXPECT_TRUE(reply == "+OK\r\n" || (reply.starts_with(kNoSpace) && !has_room)) << reply;
     ExpectCalm();
     for (const std::vector<std::string>& write : writes) {
-      if (!HasFailure() && shard_.MajorityHasFree(kMinFree / 2)) EXPECT_TRUE(DeleteSoon(write[1]));
+      if (HasFailure() || !shard_.MajorityHasFree(kMinFree / 2)) continue;
+      EXPECT_TRUE(DeleteSoon(write[1]));
     }
     has_large_values_ = true;
   }

@@ -156,7 +156,9 @@ TEST_F(MigrateInUse, TheHoldSurvivesAFailover) {
 // Either follower may be the host through which the other shard renews the hold.
 TEST_F(MigrateInUse, TheHoldSurvivesASilentRelayHost) {
   for (uint64_t silent = 1; silent <= 3; ++silent) {
-    if (silent == Leader()) EXPECT_EQ(At(silent)("RAFT TRANSFER").find("-ERR"), std::string::npos);
+    if (silent == Leader()) {
+      EXPECT_EQ(At(silent)("RAFT TRANSFER").find("-ERR"), std::string::npos);
+    }
     group.Advance(5'000'000);
     const Client writer = At(Leader());
     writer("SET b 5");
