@@ -34,6 +34,23 @@ bool IsLoginError(const Status& status) {
 
 }  // namespace
 
+// A leader that was frozen does not know that it has been replaced, but a majority has a later
+// term. A shard has its own splits and its retirement in its log, so its present leader knows them.
+Status ConfirmShards(const ClusterStatus& shards) {
+  for (const ShardStatus& shard : shards) {
+    const NodeStatus* const leader = shard.Leader();
+    if (leader == nullptr) return NoLeaderYet(shard);
+    const auto in_term = std::ranges::count_if(shard.nodes, [leader](const NodeStatus& node) {
+      return node.Votes() && node.Number("term") == leader->Number("term");
+    });
+    if (leader->Number("serves") == 0 || in_term <= shard.Voters() / 2)
+      return NotYet("a majority of " + shard.Name() + " to confirm its leader");
+    if (leader->Number("groups") != shards.size())
+      return NotYet("the shards to agree on their number; check the links between them");
+  }
+  return Status::Ok();
+}
+
 // Leaders first: they know their members best, and the given node may be the one that is removed.
 Status ClusterJob::Look() {
   std::vector<NamedNode> nodes;

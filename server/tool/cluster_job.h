@@ -24,6 +24,9 @@ inline Status NoLeaderYet(const ShardStatus& shard) {
 }
 inline Status Refusal(std::string why) { return {StatusCode::kInvalid, std::move(why)}; }
 
+// A survey lists the shards that one node knows. NotYet: that list may be outdated.
+Status ConfirmShards(const ClusterStatus& shards);
+
 class ClusterJob {
  public:
   // The first word of `arguments` has the cluster's addresses.

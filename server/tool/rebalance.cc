@@ -223,10 +223,16 @@ class Rebalancing {
     return Status::Ok();
   }
 
+  // The result of a step whose shard is not on the map. Another run may have finished the drain.
+  [[nodiscard]] Status Missing(const std::string& id) const {
+    if (Status status = ConfirmShards(job_.shards()); !status.ok() || id == drained_) return status;
+    return Refusal("shard " + id + " has been retired meanwhile");
+  }
+
   // Clients may have filled the target since the plan was made.
   Status CheckRoomFor(const SlotMove& move) {
     const Result<ShardStatus> target = job_.FindShard(ids_[move.to]);
-    if (!target.ok()) return NotYet("a current map of the shards");
+    if (!target.ok()) return Missing(ids_[move.to]);
     if (target.value().Leader() == nullptr) return NoLeaderYet(target.value());
     const Result<Memory> found = MemoryOf(target.value());
     if (!found.ok()) return found.status();
@@ -253,6 +259,7 @@ class Rebalancing {
                           : Status::Ok();
       if (status.ok()) status = job_.Await([&] { return Advance(job); });
       if (!status.ok()) return status;
+      slots_[job.from] = slots_[job.from].Without(job.range);
       std::cout << ++done << " of " << jobs.size() << ": moved slots " << job.range.Text()
                 << " to shard " << ids_[job.to] << std::endl;
     }
@@ -262,13 +269,11 @@ class Rebalancing {
   Status Advance(const SlotMove& move) {
     const Result<ShardStatus> source = job_.FindShard(ids_[move.from]);
     const Result<ShardStatus> target = job_.FindShard(ids_[move.to]);
-    if (!source.ok() || !target.ok()) return NotYet("a current map of the shards");
+    if (!source.ok() || !target.ok()) return Missing(ids_[target.ok() ? move.from : move.to]);
     const auto jobs = job_.TellLeader(source.value(), {"CLUSTER", "GETSLOTMIGRATIONS"});
     const auto node = job_.TellLeader(target.value(), {"CLUSTER", "MYID"});
     if (!jobs.ok() || !node.ok()) return jobs.ok() ? node.status() : jobs.status();
-    ReplyFields newest;
-    for (size_t i = 0; i + 1 < jobs.value().size(); i += 2)
-      newest.emplace(jobs.value()[i], jobs.value()[i + 1]);
+    ReplyFields newest = FieldsOf(jobs.value());
     const bool is_new = newest_job_.value_or(newest["name"]) != newest["name"];
     const std::string& state = newest["state"];
     const std::string name = "the migration of slots " + move.range.Text();
@@ -283,6 +288,11 @@ class Rebalancing {
       return Status::Ok();
     if (is_new && state == "cancelled") return Refusal(name + " was cancelled");
     if (is_new && state == "failed") return Refusal(name + " has failed: " + newest["message"]);
+    if (!drained_.empty() && !OwnSlotsOf(leader).Minus(slots_[move.from]).empty()) {
+      // During a failover, a leader may still show slots that have moved away.
+      if (Status status = ConfirmShards(job_.shards()); !status.ok()) return status;
+      return Refusal("another run has moved slots to shard " + drained_ + ", so this drain ends");
+    }
     newest_job_ = newest["name"];
     const auto sent = job_.TellLeader(source.value(), {"CLUSTER", "MIGRATESLOTS", "SLOTSRANGE",
                                                        first, last, "NODE", node.value().at(0)});
@@ -293,12 +303,24 @@ class Rebalancing {
 
   // The shard vanishes from the survey before all others have recorded that, so its nodes are kept.
   Status Retire() {
+    Status status = job_.Await(
+        [this] { return job_.FindShard(drained_).ok() ? Status::Ok() : Missing(drained_); });
+    if (!status.ok()) return status;
     const Result<ShardStatus> found = job_.FindShard(drained_);
-    if (!found.ok()) return found.status();
+    if (!found.ok()) {
+      std::cout << "Another run has retired shard " << drained_ << ".\n";
+      return Status::Ok();
+    }
     const ShardStatus& shard = found.value();
-    Status status = job_.Await([&] {
+    std::vector<NodeStatus> nodes = shard.nodes;
+    status = job_.Await([&] {
+      if (const auto now = job_.FindShard(drained_); now.ok()) nodes = now.value().nodes;
+      // A frozen node would hold up the others for the time of a reply.
+      std::erase_if(nodes, [](const NodeStatus& node) { return !node.Answers(); });
+      std::ranges::stable_partition(nodes, [](const auto& node) { return node.role == "leader"; });
+      if (nodes.empty()) return NoLeaderYet(shard);
       Status last;
-      for (const NodeStatus& node : shard.nodes) {
+      for (const NodeStatus& node : nodes) {
         const auto reply = job_.cluster().Ask(node, {"RAFT", "RETIRE"});
         if (reply.ok() || reply.status().message().starts_with("ERR") ||
             reply.status().message().starts_with("NOPERM"))
@@ -321,7 +343,7 @@ class Rebalancing {
   bool is_unattended_;
   std::string drained_;  // an id
   std::vector<std::string> ids_;
-  std::vector<SlotSet> slots_;
+  std::vector<SlotSet> slots_;  // at the time of the plan, without those that have moved away
   SlotWeights keys_;
   SlotWeights bytes_;
   std::vector<SlotMove> moves_;

@@ -25,6 +25,18 @@ constexpr uint64_t kRiskRecordS = 600;
 constexpr std::string_view kStaleSeeds =
     "On Kubernetes, delete the new shard's pods after a change of the image or the configuration";
 
+// The end of a sentence that counts the seeds. A learner tells its shard number only if it answers.
+std::string WhySeedsAreMissing(const ShardStatus& parent) {
+  const std::string& retired = parent.Leader()->raft.at("retired_nodes");
+  if (retired != "none") return " have joined. Delete the data of these retired nodes: " + retired;
+  std::string silent;
+  for (const NodeStatus& node : parent.nodes) {
+    if (!node.Votes() && !node.Answers()) silent += " " + node.address;
+  }
+  return silent.empty() ? " have joined. Their logs say why. " + std::string(kStaleSeeds)
+                        : " have answered. These learners do not answer:" + silent;
+}
+
 class Scaling {
  public:
   Scaling(const ToolArguments& arguments, uint64_t wanted)
@@ -33,7 +45,14 @@ class Scaling {
   Status Run() {
     Status status = job_.Begin(/*awaits_start=*/true);
     for (bool is_even = false; status.ok();) {
+      const uint64_t before = highest_;
       if (status = job_.Await([this] { return Settle(); }); !status.ok()) break;
+      // This run may have been frozen meanwhile, and must not undo the work of a later one.
+      if (before != 0 &&
+          (highest_ < std::min(before, wanted_) || highest_ > std::max(before, wanted_))) {
+        return Refusal("another run has changed the number of shards from " +
+                       std::to_string(before) + " to " + std::to_string(highest_));
+      }
       if (highest_ == wanted_ && (is_even || wanted_ == 1)) break;
       is_even = highest_ == wanted_;
       if (highest_ > wanted_) {
@@ -66,6 +85,7 @@ class Scaling {
       highest_ = leader->Number("shard_number");
       highest_id_ = shard.id;
     }
+    if (Status status = ConfirmShards(job_.shards()); !status.ok()) return status;
     if (highest_ <= wanted_ && highest_ != job_.shards().size()) {
       return Refusal("a shard below shard-number " + std::to_string(highest_) +
                      " was retired by force. Scale down until the numbers have no gap, delete the "
@@ -91,6 +111,7 @@ class Scaling {
       const Result<ShardStatus> parent = job_.FindShard(highest_id_);
       // Another run has changed the shards, or this one has split without getting the reply.
       if (!parent.ok() || job_.shards().size() != highest_) return Status::Ok();
+      if (Status status = ConfirmShards(job_.shards()); !status.ok()) return status;
       Status status = Split(parent.value(), number);
       // Another run was faster.
       if (status.message().find(kErrNotLastShard) != std::string::npos)
@@ -100,41 +121,42 @@ class Scaling {
   }
 
   Status Split(const ShardStatus& parent, const std::string& number) {
-    if (parent.Leader() == nullptr) return NoLeaderYet(parent);
     if (parent.Leader()->Number("feature_level") < store::kShardNumberLevel) {
       return NotYet("feature level " + std::to_string(store::kShardNumberLevel) +
                     ": upgrade all nodes, and finalize the upgrade");
     }
     Command split{"RAFT", "SPLIT"};
     for (const NodeStatus& node : parent.nodes) {
-      if (!node.Votes() && node.Number("shard_number") == highest_ + 1)
-        split.push_back(std::to_string(node.id));
+      if (node.Votes() || node.Number("shard_number") != highest_ + 1) continue;
+      if (node.Number("ready") == 0) return NotYet(node.Name() + " to be ready: " + node.problem);
+      split.push_back(std::to_string(node.id));
     }
     if (const size_t joined = split.size() - 2; joined != kSeedsOfLaterShard) {
-      const std::string& retired = parent.Leader()->raft.at("retired_nodes");
       return NotYet("the three seeds of shard-number " + number + ", of which " +
-                    std::to_string(joined) + " have joined. " +
-                    (retired == "none" ? "Their logs say why. " + std::string(kStaleSeeds)
-                                       : "Delete the data of these retired nodes: " + retired));
+                    std::to_string(joined) + WhySeedsAreMissing(parent));
     }
     split.insert(split.end(), {"EMPTY", "SHARD", number});
-    if (is_forced_) {
-      split.emplace_back("FORCE");
-    } else if (highest_ == 1) {
-      if (Status status = CheckRequests(parent, split); !status.ok()) return status;
-    }
+    if (Status status = CheckPlan(parent, split); !status.ok()) return status;
+    if (is_forced_) split.emplace_back("FORCE");
     const auto reply = job_.TellLeader(parent, split);
     return reply.ok() ? NotYet("the new shard") : reply.status();
   }
 
-  // An application that is not prepared for shards would get errors as soon as slots move.
-  Status CheckRequests(const ShardStatus& parent, Command split) {
+  // FORCE would also accept a seed that lags, and each such attempt makes clients wait.
+  Status CheckPlan(const ShardStatus& parent, Command split) {
     split.emplace_back("DRYRUN");
-    const auto plan = job_.TellLeader(parent, split);
-    if (!plan.ok()) return plan.status();
-    const auto risks = std::ranges::find(plan.value(), "would_break");
-    if (plan.value().end() - risks >= 2 && risks[1] != "nothing") {
-      return Refusal("these recent requests would break with several shards: " + risks[1] +
+    const auto reply = job_.TellLeader(parent, split);
+    if (!reply.ok()) return reply.status();
+    ReplyFields plan = FieldsOf(reply.value());
+    if (plan["verdict"].find("does not keep up") != std::string::npos)
+      return NotYet("the seeds, because " + plan["verdict"].substr(0, plan["verdict"].find(':')));
+    return is_forced_ || highest_ > 1 ? Status::Ok() : CheckRequests(parent, plan["would_break"]);
+  }
+
+  // An application that is not prepared for shards would get errors as soon as slots move.
+  static Status CheckRequests(const ShardStatus& parent, const std::string& risks) {
+    if (risks != "nothing") {
+      return Refusal("these recent requests would break with several shards: " + risks +
                      ". See docs/develop/several-shards.md, or add --force. " +
                      std::string(kStaleSeeds));
     }

@@ -137,9 +137,7 @@ class ShardSplit {
   Status ShowPlan() {
     const auto reply = Send(/*dry_run=*/true);
     if (!reply.ok()) return reply.status();
-    ReplyFields plan;
-    for (size_t i = 0; i + 1 < reply.value().size(); i += 2)
-      plan[reply.value()[i]] = reply.value()[i + 1];
+    ReplyFields plan = FieldsOf(reply.value());
     if (plan["verdict"].find("does not keep up") != std::string::npos)
       return NotYet("the learners to keep up");
     const auto part = [&plan](const std::string& which) {

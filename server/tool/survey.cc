@@ -181,6 +181,12 @@ class Survey {
 
 }  // namespace
 
+ReplyFields FieldsOf(const std::vector<std::string>& reply) {
+  ReplyFields fields;
+  for (size_t i = 0; i + 1 < reply.size(); i += 2) fields.emplace(reply[i], reply[i + 1]);
+  return fields;
+}
+
 uint64_t NodeStatus::Number(const std::string& field) const {
   const auto found = raft.find(field);
   return found == raft.end() ? 0 : NumberIn(found->second);

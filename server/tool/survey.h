@@ -15,6 +15,8 @@
 namespace kvorum::server {
 
 using ReplyFields = std::map<std::string, std::string>;
+// Of a reply that is a map. Of an array of maps, it gives the first.
+ReplyFields FieldsOf(const std::vector<std::string>& reply);
 
 inline constexpr std::chrono::seconds kSurveyTimeout{3};
 

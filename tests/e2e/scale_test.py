@@ -186,6 +186,59 @@ class Scale(unittest.TestCase):
         self.assertEqual(drain.wait(), 1)
         self.assertEqual(cluster.values(1), {b"x" * 20_000})
 
+    def freeze_scale(self, cluster, shards, at):
+        """Starts a run, and stops it when it has printed `at`. The result resumes it, and gives what `tool` does."""
+        run = self.enterContext(subprocess.Popen(
+            cluster.tool_words("scale", shards, "--force", "--timeout", 90), stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT, text=True, preexec_fn=die_with_parent))
+        self.addCleanup(run.kill)
+        self.assertTrue(any(at in line for line in iter(run.stdout.readline, "")), at)
+        run.send_signal(signal.SIGSTOP)
+
+        def resume():
+            run.send_signal(signal.SIGCONT)
+            output = run.stdout.read()
+            return run.wait(), output
+        return resume
+
+    def assert_ends(self, resume, code, text):
+        result, output = resume()
+        self.assertEqual(result, code, output)
+        self.assertIn(text, output)
+
+    def test_a_frozen_run_does_not_undo_a_later_one(self):
+        cluster = self.start(1, options=("--snapshot-rate", "1mb"))
+        resume = self.freeze_scale(cluster, 2, "the three seeds")
+        cluster.run(2, 3)
+        cluster.scale(3)
+        self.assert_ends(resume, 1, "another run has changed the number of shards from 1 to 3")
+        self.assert_even(cluster, 3)
+
+        cluster.fill("x" * 10_000)
+        resume = self.freeze_scale(cluster, 2, "waiting for the migration")
+        cluster.scale(3)
+        self.assert_ends(resume, 1, "another run has moved slots")
+        self.assert_even(cluster, 3)
+
+        resume = self.freeze_scale(cluster, 2, "waiting for the migration")
+        cluster.scale(2)
+        self.assert_ends(resume, 0, "Another run has retired")
+
+        cluster.wipe(*seeds_of(3))
+        cluster.run(3)
+        resume = self.freeze_scale(cluster, 3, "waiting for the migration")
+        cluster.scale(2)
+        self.assert_ends(resume, 1, "has been retired meanwhile")
+        self.assert_even(cluster, 2)
+        self.assertEqual(cluster.values(1), {b"x" * 10_000})
+
+    def test_it_names_a_seed_that_does_not_answer(self):
+        cluster = self.start(1, 2)
+        cluster.expect_ready(2)
+        cluster.kill(5)
+        self.assert_refused(cluster, f"These learners do not answer: 127.0.0.1:{cluster.nodes[5].port}",
+                            "scale", 2, "--force", "--timeout", 1)
+
     def test_a_lost_shard_stays_down_until_it_is_restored(self):
         cluster = self.start(1, 2)
         cluster.scale(2)

@@ -29,7 +29,7 @@ kvorum_test(neighbours_test SOURCES loaded_nodes.cc neighbours_test.cc node_fixt
   LINK kvorum_server kvorum_memory_files)
 kvorum_test(full_shard_test SOURCES filling_shard.cc full_shard_test.cc node_fixture.cc
   LINK kvorum_server kvorum_memory_files)
-kvorum_test(rebalance_plan_test SOURCES rebalance_plan_test.cc LINK kvorum_tool)
+kvorum_test(rebalance_plan_test SOURCES cluster_job_test.cc rebalance_plan_test.cc LINK kvorum_tool)
 kvorum_test(haproxy_file_test SOURCES haproxy_file_test.cc LINK kvorum_tool)
 kvorum_test(file_edits_test
   SOURCES file_cluster.cc file_edits_model_test.cc file_edits_test.cc warm_up_test.cc node_fixture.cc
