@@ -132,11 +132,15 @@ def on_page_markdown(markdown: str, page: Page, **_: object) -> str:
 
 
 def on_post_build(config: MkDocsConfig) -> None:
-    """The theme indexes only whole sections, so each directive gets an entry of its own."""
+    """The theme indexes only whole sections, so each directive gets an entry of its own.
+
+    Its search ignores the length of a title. The boost ranks a name above the longer names that contain it.
+    """
     path = Path(config.site_dir, "search/search_index.json")
     index = json.loads(path.read_text("utf-8"))
     for row in DIRECTIVE_ROW.finditer((DOCS / DIRECTIVES).read_text("utf-8")):
         text = f"Default: {row['default']}. Changes at runtime: {row['runtime']}. {row['text']}".replace("`", "")
         index["docs"].append({"location": f"configuration.html#directive-{row['name']}",
+                              "boost": round(1.2 + 4 / len(row["name"]), 3),
                               "title": row["names"].replace("`", ""), "text": f"<p>{html.escape(text)}</p>"})
     path.write_text(json.dumps(index), "utf-8")
