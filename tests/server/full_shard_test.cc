@@ -78,13 +78,24 @@ class DrawnDisks : public testing::TestWithParam<uint64_t> {
       Delete("light");
     }
   }
+  bool KeepsItsLeader() {
+    const raft::Core& core = shard_.MemberOf(shard_.Leader()).core();
+    const Term term = core.term();
+    shard_.Run(11 * kSecond);
+    return core.term() == term;
+  }
   void ExpectCalm() {
     shard_.Run(4 * kSecond);
     const NodeId leader = shard_.Leader();
     ASSERT_NE(leader, NodeId());
-    const Term term = shard_.MemberOf(leader).core().term();
-    shard_.Run(11 * kSecond);
-    EXPECT_EQ(shard_.MemberOf(leader).core().term(), term) << "the leadership does not settle";
+    const bool lacked_space = shard_.IsFull(leader) &&
+                              shard_.MemberOf(leader).space().certain() != replica::Space::kForAll;
+    // A member may take its next snapshot only after ten seconds, and so give the majority space.
+    if (!KeepsItsLeader()) {
+      const NodeId next = shard_.Leader();
+      EXPECT_TRUE(lacked_space && next != NodeId() && !shard_.IsFull(next) && KeepsItsLeader())
+          << "the leadership does not settle";
+    }
     for (const NodeId id : shard_.Running())
       EXPECT_EQ(shard_.Ask(id, {"GET", "price"}), "$1\r\n7\r\n") << "at node " << id.value();
     Probe();
