@@ -326,8 +326,12 @@ Result<SnapshotStore::Room> SnapshotStore::TendRoom(uint64_t needed, uint64_t wa
     if (!free.ok()) return free.status();
   }
   const uint64_t newest = sizes_.empty() ? 0 : sizes_.front();
-  return Room{free.value(), newest, bytes() - newest, checked_ != nullptr || makes_room_,
-              unfinished_bytes_};
+  return Room{.free = free.value(),
+              .newest = newest,
+              .older = bytes() - newest,
+              .is_growing = checked_ != nullptr || makes_room_,
+              .unfinished = unfinished_bytes_,
+              .received = received_bytes_};
 }
 
 Status SnapshotStore::CheckRoom(uint64_t bytes, uint64_t leave_free) {

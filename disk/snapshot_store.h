@@ -196,6 +196,7 @@ class SnapshotStore {
     uint64_t older = 0;
     bool is_growing = false;  // large snapshots take several calls
     uint64_t unfinished = 0;  // the file of the snapshot that is being written
+    uint64_t received = 0;    // the file of a snapshot that has arrived in part
   };
   // Measures the room. When less than `needed` is free and the newest snapshot verifies as a whole,
   // removes the others. Below `wanted` it does the same, unless one of them is spared.
@@ -237,6 +238,7 @@ class SnapshotStore {
   uint64_t writer_leaves_ = 0;
   uint64_t receiver_leaves_ = 0;
   uint64_t unfinished_bytes_ = 0;
+  uint64_t received_bytes_ = 0;
   uint64_t unchecked_bytes_ = 0;             // written since CheckRoom has last asked
   Index doubtful_;                           // the newest one, when it did not verify
   std::unique_ptr<SnapshotReader> checked_;  // the newest one, while TendRoom verifies it

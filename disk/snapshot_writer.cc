@@ -91,6 +91,7 @@ SnapshotReceiver::SnapshotReceiver(SnapshotStore& store, raft::SnapshotMeta meta
 
 SnapshotReceiver::~SnapshotReceiver() {
   if (!finished_) (void)store_.files_.Remove(temporary_);
+  store_.received_bytes_ = 0;
 }
 
 Status SnapshotReceiver::Latch(Status status) {
@@ -112,6 +113,7 @@ Status SnapshotReceiver::WriteRaw(uint64_t offset, std::string_view bytes) {
     return Latch(std::move(s));
   if (Status s = file_->Write(received_, bytes); !s.ok()) return Latch(std::move(s));
   received_ += bytes.size();
+  store_.received_bytes_ = received_;
   unsynced_bytes_ += bytes.size();
   if (unsynced_bytes_ < kSnapshotSyncBytes) return Status::Ok();
   unsynced_bytes_ = 0;

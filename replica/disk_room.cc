@@ -86,6 +86,7 @@ void DiskRoom::Note(const Demand& demand, const disk::SnapshotStore::Room& found
   own_files_ = found.newest + found.older + demand.log_bytes;
   older_ = found.older;
   unfinished_ = found.unfinished;
+  received_ = found.received;
   running_ = demand.snapshot_runs;
   const uint64_t next = WithMargin(NextSnapshotBytes(demand.logged));
   wanted_ = WantedRoom(min_free_, next);

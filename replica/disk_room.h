@@ -120,12 +120,13 @@ class DiskRoom {
   }
 
   // For raft::SpaceReport: the log that fits, with a margin for the age of that report; the largest
-  // snapshot that can be received; and the largest that leaves room for the next one.
+  // snapshot that can be received; and the largest that leaves room for the next one. A snapshot
+  // continues or replaces the part that has arrived, so it has that space too.
   [[nodiscard]] uint64_t EntryBytes() const {
     return measured_ ? FreeAbove(EntryFloor()) : UINT64_MAX;
   }
   [[nodiscard]] uint64_t ReceivableBytes(bool keeps_reserve) const {
-    return std::min(FreeAbove(min_free_ / 8) + older_,
+    return std::min(FreeAbove(min_free_ / 8) + older_ + received_,
                     keeps_reserve ? HalfAbove(min_free_ / 4) : UINT64_MAX);
   }
   [[nodiscard]] uint64_t KeepableBytes() const { return HalfAbove(min_free_); }
@@ -168,7 +169,7 @@ class DiskRoom {
   }
   // Half of the space above the floor that this member's files have or could have.
   [[nodiscard]] uint64_t HalfAbove(uint64_t floor) const {
-    const uint64_t all = free_ + unfinished_ + own_files_;
+    const uint64_t all = free_ + unfinished_ + received_ + own_files_;
     return (all - std::min(all, floor)) / 2;
   }
   void Note(const Demand& demand, const disk::SnapshotStore::Room& found);
@@ -185,6 +186,7 @@ class DiskRoom {
   uint64_t own_files_ = 0;   // the snapshots and the log
   uint64_t older_ = 0;       // the snapshots that would make room
   uint64_t unfinished_ = 0;  // the snapshot that is being written
+  uint64_t received_ = 0;    // the part of the leader's snapshot that has arrived
   uint64_t offered_entries_ = 0;
   uint64_t offered_snapshot_ = 0;
   uint64_t log_budget_ = UINT64_MAX;

@@ -175,6 +175,8 @@ void Member::TendLog() {
     cut_.MeasureLog();
     retention_.Compact(log_reads_.damaged());
     streams_.EndOlderThan(core_.log().base_index());
+    // This member has caught up from a log, so no leader will send the rest.
+    if (inbox_.index() <= core_.commit() && !inbox_.writes()) inbox_.Clear();
   }
   if (!restoring()) cut_.MaybeTakeSnapshot(log_reads_.damaged());
 }
@@ -224,7 +226,7 @@ void Member::HeedPiece(NodeId from, raft::InstallSnapshot piece) {
     return;
   }
   reads_.LoseAll();  // they would wait for the whole transfer
-  // The part of an earlier snapshot may take the missing space.
+  // The leader has given up an earlier snapshot, so its part goes in any case.
   if (piece.meta.index > inbox_.index() && !gate_.TakesSnapshot(piece.total)) return inbox_.Clear();
   inbox_.Add(from, std::move(piece));
 }

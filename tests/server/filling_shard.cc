@@ -144,7 +144,7 @@ void FillingShard::RemoveOtherFiles() {
 
 void FillingShard::Enlarge(NodeId id, uint64_t bytes) {
   disks_[id].bytes = bytes;
-  ApplyCapacity(id);
+  if (disks_[id].image == nullptr) ApplyCapacity(id);
 }
 
 NodeId FillingShard::AddMember(uint64_t disk, bool stays_learner) {

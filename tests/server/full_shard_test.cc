@@ -344,6 +344,73 @@ TEST(SmallFollower, ReturnsAlthoughItsOwnSnapshotsKeepFailingSlowly) {
       20 * kSecond));
 }
 
+// A follower holds 1.5 MB of data, has 2.3 MB free, and misses some writes.
+class InterruptedTransfer : public testing::Test {
+ protected:
+  InterruptedTransfer() {
+    Write(75);
+    for (const NodeId id : shard_.Running()) Save(id);
+    // It frees its log after the first of these.
+    for (int i = 0; i < 2; ++i) {
+      shard_.LeaveFree(behind_, 2'300'000);
+      shard_.Run(2 * kSecond);
+    }
+    shard_.Stop(behind_);
+    Write(20);
+  }
+  void Write(int keys) {
+    for (int key = 0; key < keys; ++key) {
+      ASSERT_EQ(shard_.Ask(leader_, {"SET", std::to_string(key), Noise(rng_, kValueBytes)}),
+                "+OK\r\n");
+    }
+  }
+  void Save(NodeId id) {
+    ASSERT_EQ(shard_.Ask(id, {"SAVE"}), "+OK\r\n");
+    shard_.Run(kSecond);
+  }
+  // The leader stops when 1 MB of its snapshot has arrived.
+  void ReceivePart() {
+    shard_.Start(behind_);
+    const uint64_t free = shard_.FreeBytes(behind_);
+    ASSERT_TRUE(
+        shard_.RunUntil([&] { return shard_.FreeBytes(behind_) < free - 1'000'000; }, 5 * kSecond));
+    ASSERT_TRUE(shard_.MemberOf(behind_).takes_snapshot());
+    shard_.Stop(leader_);
+  }
+  bool Returns() {
+    return shard_.RunUntil(
+        [&] {
+          return shard_.Leader() != NodeId() &&
+                 shard_.MemberOf(behind_).applied() == shard_.MemberOf(shard_.Leader()).applied();
+        },
+        20 * kSecond);
+  }
+
+  FillingShard shard_{{kAmpleDisk, kAmpleDisk, kAmpleDisk}};
+  const NodeId leader_ = shard_.Leader();
+  const NodeId behind_{leader_.value() % 3 + 1};
+  Rng rng_{1};
+};
+
+TEST_F(InterruptedTransfer, ThePartLeavesSpaceForTheNextOne) {
+  for (const NodeId id : shard_.Running()) Save(id);
+  ASSERT_NO_FATAL_FAILURE(ReceivePart());
+  shard_.Start(leader_);
+  EXPECT_TRUE(Returns());
+}
+
+TEST_F(InterruptedTransfer, ThePartGoesIfALogTakesItsPlace) {
+  Save(leader_);
+  shard_.Enlarge(behind_, 2 * kAmpleDisk);
+  ASSERT_NO_FATAL_FAILURE(ReceivePart());
+  const uint64_t free = shard_.FreeBytes(behind_);
+  const Index snapshot = shard_.MemberOf(behind_).core().snapshot().index;
+  ASSERT_TRUE(Returns());
+  shard_.Run(kSecond);
+  ASSERT_EQ(shard_.MemberOf(behind_).core().snapshot().index, snapshot);
+  EXPECT_GT(shard_.FreeBytes(behind_), free);
+}
+
 TEST(SmallLeader, RefusesAValueThatIsLargerThanItsDisk) {
   FillingShard shard({kAmpleDisk, kAmpleDisk, kAmpleDisk});
   const NodeId leader = shard.Leader();
