@@ -68,7 +68,7 @@ void DiskRoom::Look(const Demand& demand, std::function<void()> seen) {
         } else if (room && !full()) {
           // The older snapshots are going, and the next one gets their room.
           free_ = room->free;
-          owed_ = 0;
+          owed_ = snapshot_need_ = 0;
           awaits_cut_ = free_ < reserved();
           if (!awaits_cut_) had_room_at_ = demand.now;
         }
@@ -93,6 +93,10 @@ void DiskRoom::Note(const Demand& demand, const disk::SnapshotStore::Room& found
   // Data that takes much more memory than log, as after SETRANGE, usually compresses well.
   const uint64_t likely = newest_ == 0 ? std::min(next, demand.logged) : next;
   owed_ = min_free_ == 0 ? 0 : likely - std::min(likely, found.unfinished);
+  // Older snapshots, and the log up to the newest one, go without a new snapshot.
+  const uint64_t old_log =
+      demand.log_bytes - std::min(demand.log_bytes, demand.logged + min_free_ / 2);
+  snapshot_need_ = owed_ + min_free_ / 2 - std::min(owed_ + min_free_ / 2, older_ + old_log);
   protected_ =
       min_free_ == 0 ? 0 : 2 * min_free_ + next - std::min(next, found.unfinished) + next / 4;
   const uint64_t room = free_ + found.older + demand.log_bytes;

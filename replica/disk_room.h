@@ -95,6 +95,9 @@ class DiskRoom {
   [[nodiscard]] bool IsLargeWrite(uint64_t bytes) const {
     return measured_ && bytes > std::max(min_free_ / 4, uint64_t{64} << 10);
   }
+  // What a large write that adds data must leave free. Otherwise the next snapshot would not fit
+  // even after that data is deleted.
+  [[nodiscard]] uint64_t snapshot_need() const { return snapshot_need_; }
   [[nodiscard]] bool IsTooSmallFor(uint64_t large_write) const {
     return large_write + min_free_ / 4 > free_ && !awaits_cut_;
   }
@@ -191,6 +194,7 @@ class DiskRoom {
   uint64_t offered_snapshot_ = 0;
   uint64_t log_budget_ = UINT64_MAX;
   uint64_t owed_ = 0;  // room that the next snapshot needs, or the rest of the running one
+  uint64_t snapshot_need_ = 0;
   bool running_ = false;
   uint64_t wrote_ = 0;       // bytes that went to the log since the last measurement began
   uint64_t unmeasured_ = 0;  // bytes of the log that free_ may not show

@@ -411,6 +411,28 @@ TEST_F(InterruptedTransfer, ThePartGoesIfALogTakesItsPlace) {
   EXPECT_GT(shard_.FreeBytes(behind_), free);
 }
 
+// Such a value would keep the shard full even after its deletion.
+TEST(LargeValue, LeavesTheSpaceForTheNextSnapshot) {
+  for (const bool is_leader_small : {true, false}) {
+    FillingShard shard({kAmpleDisk, kAmpleDisk, kAmpleDisk});
+    const NodeId leader = shard.Leader();
+    Rng rng(1);
+    for (int key = 0; key < 60; ++key) {
+      ASSERT_EQ(shard.Ask(leader, {"SET", std::to_string(key), Noise(rng, kValueBytes)}),
+                "+OK\r\n");
+    }
+    for (const NodeId id : shard.Running()) {
+      if ((id == leader) == is_leader_small) shard.LeaveFree(id, 4 * kMinFree);
+    }
+    shard.Run(2 * kSecond);
+    shard.Ask(leader, {"SET", "large", Noise(rng, 4 * kMinFree - 200'000)});
+    ASSERT_TRUE(shard.Ask(leader, {"DEL", "large"}).starts_with(":"));
+    shard.Run(25 * kSecond);
+    for (const NodeId id : shard.Running()) EXPECT_FALSE(shard.IsFull(id)) << id.value();
+    EXPECT_EQ(shard.Ask(leader, {"SET", "large", Noise(rng, kMinFree / 2)}), "+OK\r\n");
+  }
+}
+
 TEST(SmallLeader, RefusesAValueThatIsLargerThanItsDisk) {
   FillingShard shard({kAmpleDisk, kAmpleDisk, kAmpleDisk});
   const NodeId leader = shard.Leader();

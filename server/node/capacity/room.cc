@@ -401,6 +401,13 @@ void Room::TellShortOfMemory() {
 
 // ---- disk ---------------------------------------------------------------------------------------
 
+// The voters have the same data, so their snapshots need about as much as this node's.
+uint64_t Room::DiskBytes(const store::CommandRow& row, store::Argv argv, uint64_t bytes) const {
+  const replica::DiskRoom& disk = around_.member().disk_room();
+  return disk.IsLargeWrite(bytes) && store::MayAddData(row, argv) ? bytes + disk.snapshot_need()
+                                                                  : bytes;
+}
+
 bool Room::ExceedsDisks(uint64_t bytes) const {
   const replica::Member& member = around_.member();
   return member.disk_room().IsLargeWrite(bytes) &&

@@ -84,7 +84,10 @@ class Room {
   // Why the leader refuses this write. nullptr: there is room.
   [[nodiscard]] const char* Refusal(const store::CommandRow& row, store::Argv argv,
                                     uint8_t database) const;
-  // The same for the disks alone, when a request of so many bytes is about to enter the log.
+  // The disk space that a request of so many bytes needs, for the next three functions.
+  [[nodiscard]] uint64_t DiskBytes(const store::CommandRow& row, store::Argv argv,
+                                   uint64_t bytes) const;
+  // Refusal for the disks alone, when a request of so many bytes is about to enter the log.
   [[nodiscard]] const char* DiskRefusal(const store::CommandRow& row, store::Argv argv,
                                         uint64_t bytes) const;
   // Whether an entry of so many bytes does not fit on this disk, or on those of a majority.

@@ -387,13 +387,14 @@ Verdict Router::RefuseUnlessItReads(Session& session, const Request& request,
 Verdict Router::Propose(Session& session, const Request& request, const store::CommandRow& row) {
   Scheduler& scheduler = sessions_.scheduler();
   const size_t bytes = request.bytes();
-  if (const char* const refusal = room_.DiskRefusal(row, request.argv, bytes))
+  const uint64_t disk_bytes = room_.DiskBytes(row, request.argv, bytes);
+  if (const char* const refusal = room_.DiskRefusal(row, request.argv, disk_bytes))
     return RefuseUnlessItReads(session, request, row, refusal);
   const WriteCost cost{sessions_.Expect(session, Resource::kLog, row, request),
                        session.queue.new_read_ns(), static_cast<uint32_t>(bytes)};
   batches_.MakeRoom(cost.ns());
   if (!batches_.log_has_room() || room_.MustWait(row, request.argv) ||
-      room_.MustWaitForDisks(bytes) ||
+      room_.MustWaitForDisks(disk_bytes) ||
       room_.MustEvictFor(row, request.argv, request.database, bytes)) {
     return sessions_.Stalled(session, Stall::kRoom);
   }
