@@ -185,6 +185,24 @@ TEST(Scan, AnEmptyTypeIsATypeThatNothingHas) {
   EXPECT_NE(store.Run({"SCAN", "0", "TYPE", ""}), store.Run({"SCAN", "0"}));
 }
 
+// The sample meets some of these huge keys, and misses others.
+TEST(Slots, AHugeKeyCountsAtMostOnce) {
+  Store store;
+  const std::string huge(2 << 20, 'v');
+  const auto bytes = [&store] { return store.machine().SizeOfSlot(SlotOf("tag")).bytes; };
+  for (int i = 0; i < 100; ++i) store.Run({"SET", "{tag}" + std::to_string(i), "v"});
+  size_t most = 0;
+  for (int i = 0; i < 20; ++i) {
+    store.Run({"SET", "{tag}" + std::to_string(i), huge});
+    most = std::max(most, bytes());
+    store.Run({"SET", "{tag}" + std::to_string(i), "v"});
+  }
+  EXPECT_EQ(most / huge.size(), 1U);
+  // If they are common, the others are probably as large.
+  for (int i = 0; i < 100; ++i) store.Run({"SET", "{tag}" + std::to_string(i), huge});
+  EXPECT_GE(bytes(), 100 * huge.size());
+}
+
 TEST(Slots, CountAndKeys) {
   Store store;
   for (int i = 0; i < 100; ++i) store.Run({"SET", "{tag}" + std::to_string(i), "v"});
