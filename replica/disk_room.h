@@ -76,6 +76,9 @@ class DiskRoom {
     knows_newest_ = false;
   }
 
+  // The machine's stored bytes at the newest snapshot.
+  [[nodiscard]] uint64_t memory_then() const { return memory_then_; }
+
   // Whether entries must pause. A snapshot gives up at half of min-free-disk, so they stop
   // above that. A snapshot that cannot fit anyway must not keep deletions out.
   [[nodiscard]] bool spent() const {

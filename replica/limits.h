@@ -58,6 +58,10 @@ inline constexpr size_t kSnapshotPartsPerTurn = 256;
 // rest.
 inline constexpr size_t kSnapshotJobsInFlight = 8;
 
+// A leader replaces the snapshot that it is sending if the data has shrunk to a quarter, and by so
+// much.
+inline constexpr size_t kSnapshotExcessBytes = size_t{32} << 20;
+
 // Streaming a snapshot to a follower.
 inline constexpr size_t kSnapshotPieceBytes = size_t{256} << 10;
 // In flight beyond what a link delivers in two round trips.

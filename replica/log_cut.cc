@@ -46,6 +46,12 @@ bool LogCut::CancelSnapshot() {
   return std::exchange(snapshot_requested_, false) || serializes;
 }
 
+void LogCut::SnapshotIsBeingSent() {
+  const uint64_t now = member_.machine.StoredBytes();
+  if (disk_room_.memory_then() >= std::max(4 * now, now + kSnapshotExcessBytes))
+    Suspect(member_.core.snapshot().index);
+}
+
 void LogCut::Restored() {
   work_saved_us_ = static_cast<Micros>(member_.stats.apply_us.SumUs());
   disk_room_.SnapshotBegins();

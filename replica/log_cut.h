@@ -6,6 +6,7 @@
 //   - room on the disk is short
 //   - nobody has written for a while, and that log is not small
 //   - followers cannot read the newest snapshot, or this member cannot read its log
+//   - a follower is receiving the newest snapshot, and most of its data is gone, as after a split
 //
 // All members have the same log, so it is large on all at once. They take turns then, which leaves
 // a majority's disks free for commits.
@@ -45,6 +46,12 @@ class LogCut {
   void PeerTakesSnapshot() { peer_busy_until_ = member_.now.boot_us + 2 * kSnapshotNoticeUs; }
   // Followers cannot read the snapshot at `index`: it may be damaged.
   void Suspect(Index index) { suspect_ = index; }
+  // A follower is receiving the newest snapshot.
+  void SnapshotIsBeingSent();
+  // Transfers of older snapshots should begin again with the newest one.
+  [[nodiscard]] Index FirstWorthSending() const {
+    return suspect_ < member_.core.snapshot().index ? suspect_ + 1 : Index();
+  }
   void EntriesApplied() { applied_at_ = member_.now.boot_us; }
   // The leader's snapshot begins to replace the state; it has replaced the state.
   void RestoreBegins() {
@@ -110,7 +117,7 @@ class LogCut {
   Micros confirmed_at_ = 0;
   Micros snapshot_tried_at_;
   Micros applied_at_;  // when an entry was last applied
-  Index suspect_;
+  Index suspect_;      // a snapshot that may be damaged, or is far larger than the data
 };
 
 }  // namespace kvorum::replica

@@ -174,7 +174,9 @@ void Member::TendLog() {
     limits_ = LimitsOf(options_.log, FactsOfLog());
     cut_.MeasureLog();
     retention_.Compact(log_reads_.damaged());
-    streams_.EndOlderThan(core_.log().base_index());
+    if (streams_.Sends(core_.snapshot().index)) cut_.SnapshotIsBeingSent();
+    // The log no longer continues a snapshot that is older than its base.
+    streams_.EndOlderThan(std::max(core_.log().base_index(), cut_.FirstWorthSending()));
     // This member has caught up from a log, so no leader will send the rest.
     if (inbox_.index() <= core_.commit() && !inbox_.writes()) inbox_.Clear();
   }

@@ -176,6 +176,11 @@ void SnapshotStreams::EndOlderThan(Index base) {
   }
 }
 
+bool SnapshotStreams::Sends(Index snapshot) const {
+  return std::ranges::any_of(
+      streams_, [snapshot](const auto& one) { return one.second->meta.index == snapshot; });
+}
+
 void SnapshotStreams::EndIfTooLarge(NodeId peer, uint64_t receivable) {
   const auto it = streams_.find(peer);
   if (it != streams_.end() && it->second->acked == 0 && it->second->total > receivable)

@@ -44,8 +44,8 @@ class SnapshotStreams {
   [[nodiscard]] Micros NextWakeup() const;
   // Call it when leadership ends.
   void Clear();
-  // The log no longer continues older snapshots, so they are of no use.
   void EndOlderThan(Index base);
+  [[nodiscard]] bool Sends(Index snapshot) const;
   // Only if the peer has nothing of the file, because a part of it takes the peer's space.
   void EndIfTooLarge(NodeId peer, uint64_t receivable);
   [[nodiscard]] size_t active() const { return streams_.size(); }

@@ -411,6 +411,25 @@ TEST_F(InterruptedTransfer, ThePartGoesIfALogTakesItsPlace) {
   EXPECT_GT(shard_.FreeBytes(behind_), free);
 }
 
+TEST(NewMember, GetsNoSnapshotOfDataThatIsGone) {
+  constexpr uint64_t kDisk = 10 * kAmpleDisk;
+  FillingShard shard({kDisk, kDisk, kDisk});
+  const NodeId leader = shard.Leader();
+  Rng rng(1);
+  const std::string value = Noise(rng, 1 << 20);
+  std::vector<std::string> deletion{"DEL"};
+  for (int key = 0; key < 36; ++key)
+    ASSERT_EQ(shard.Ask(leader, {"SET", deletion.emplace_back(std::to_string(key)), value}),
+              "+OK\r\n");
+  ASSERT_EQ(shard.Ask(leader, {"SAVE"}), "+OK\r\n");
+  ASSERT_EQ(shard.Ask(leader, deletion), ":36\r\n");
+  const NodeId id = shard.AddMember(kDisk, /*stays_learner=*/true);
+  ASSERT_TRUE(shard.RunUntil(
+      [&] { return shard.MemberOf(id).applied() == shard.MemberOf(leader).applied(); },
+      10 * kSecond));
+  EXPECT_LT(shard.MemberOf(id).inbox().bytes_received().Get(), 12U << 20);
+}
+
 // Such a value would keep the shard full even after its deletion.
 TEST(LargeValue, LeavesTheSpaceForTheNextSnapshot) {
   for (const bool is_leader_small : {true, false}) {
