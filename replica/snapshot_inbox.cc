@@ -75,6 +75,7 @@ void SnapshotInbox::WritePiece(NodeId from, const std::shared_ptr<Run>& run,
           run_.reset();  // damaged on the way, or no room: begin again
           events_.progress(from, run->meta.index, 0);
         } else {
+          run->arrived = *received;
           events_.progress(from, run->meta.index, *received);
         }
       });

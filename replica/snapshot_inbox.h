@@ -40,6 +40,9 @@ class SnapshotInbox {
   [[nodiscard]] bool writes() const { return run_ != nullptr && run_->queued > 0; }
   // Of the snapshot that is being received; 0: none is.
   [[nodiscard]] Index index() const { return run_ != nullptr ? run_->meta.index : Index(); }
+  // Of the same snapshot: the size of its file, and how much of it is here.
+  [[nodiscard]] uint64_t total() const { return run_ != nullptr ? run_->total : 0; }
+  [[nodiscard]] uint64_t arrived() const { return run_ != nullptr ? run_->arrived : 0; }
   [[nodiscard]] const Counter& bytes_received() const { return bytes_received_; }
 
  private:
@@ -47,6 +50,7 @@ class SnapshotInbox {
     Term term;  // of the leader that sends it
     raft::SnapshotMeta meta;
     uint64_t total = 0;
+    uint64_t arrived = 0;
     size_t queued = 0;                                 // pieces on their way to the file
     std::unique_ptr<disk::SnapshotReceiver> receiver;  // background jobs only
     std::shared_ptr<disk::SnapshotReader> reader;      // once it is complete

@@ -385,6 +385,10 @@ void Replication(const Scene& scene, Lines& lines) {
     lines.Add("master_link_status", up ? "up" : "down");
     lines.Add("master_last_io_seconds_ago", up ? 0 : -1);
     lines.Add("master_sync_in_progress", syncs ? 1 : 0);
+    if (const auto& inbox = scene.node.member().inbox(); syncs && inbox.receiving()) {
+      lines.Add("master_sync_total_bytes", inbox.total());
+      lines.Add("master_sync_read_bytes", inbox.arrived());
+    }
     lines.Add("slave_repl_offset", last);
     lines.Add("slave_priority", 100);
     lines.Add("slave_read_only", 1);

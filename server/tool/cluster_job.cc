@@ -51,6 +51,15 @@ Status ConfirmShards(const ClusterStatus& shards) {
   return Status::Ok();
 }
 
+Status AwaitSnapshot(const NodeStatus& node) {
+  const uint64_t total = resp::ParseUnsigned(node.Info("master_sync_total_bytes")).value_or(0);
+  if (total == 0) return Status::Ok();
+  const uint64_t read = resp::ParseUnsigned(node.Info("master_sync_read_bytes")).value_or(0);
+  return NotYet(node.Name() + " to receive a snapshot of " +
+                std::to_string(((total - 1) >> 20) + 1) +
+                " MiB, limited by snapshot-rate: " + std::to_string(100 * read / total) + " %");
+}
+
 // Leaders first: they know their members best, and the given node may be the one that is removed.
 Status ClusterJob::Look() {
   std::vector<NamedNode> nodes;

@@ -26,6 +26,8 @@ inline Status Refusal(std::string why) { return {StatusCode::kInvalid, std::move
 
 // A survey lists the shards that one node knows. NotYet: that list may be outdated.
 Status ConfirmShards(const ClusterStatus& shards);
+// NotYet, with the progress, while the node receives a snapshot.
+Status AwaitSnapshot(const NodeStatus& node);
 
 class ClusterJob {
  public:

@@ -127,6 +127,7 @@ Status NewNodes::Progress(const std::string& shard_id, const std::string& host) 
   if (node.problem.ends_with("another node answers at its address"))
     return NotYet(node.Name() + " to meet the members");
   if (!node.Answers()) return NotYet(node.Name() + ": " + node.problem);
+  if (Status status = AwaitSnapshot(node); !status.ok()) return status;
   if (node.raft.contains("ready") && node.Number("ready") == 0)
     return NotYet(node.Name() + " to catch up: " + std::to_string(node.lag.value_or(0)) +
                   " entries behind");

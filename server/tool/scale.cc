@@ -128,6 +128,7 @@ class Scaling {
     Command split{"RAFT", "SPLIT"};
     for (const NodeStatus& node : parent.nodes) {
       if (node.Votes() || node.Number("shard_number") != highest_ + 1) continue;
+      if (Status status = AwaitSnapshot(node); !status.ok()) return status;
       if (node.Number("ready") == 0) return NotYet(node.Name() + " to be ready: " + node.problem);
       split.push_back(std::to_string(node.id));
     }

@@ -47,5 +47,15 @@ TEST(ConfirmShards, WaitsWhileALeaderKnowsOfOtherShards) {
   EXPECT_EQ(ConfirmShards({ShardAmong(2), ShardAmong(1)}).code(), StatusCode::kBusy);
 }
 
+TEST(AwaitSnapshot, ShowsTheProgress) {
+  NodeStatus node;
+  node.id = 4;
+  node.info = "# Replication\r\nmaster_sync_in_progress:1\r\n";
+  EXPECT_TRUE(AwaitSnapshot(node).ok());
+  node.info += "master_sync_total_bytes:4194304\r\nmaster_sync_read_bytes:1048576\r\n";
+  EXPECT_EQ(AwaitSnapshot(node).message(),
+            "node 4 to receive a snapshot of 4 MiB, limited by snapshot-rate: 25 %");
+}
+
 }  // namespace
 }  // namespace kvorum::server

@@ -108,7 +108,10 @@ TEST_F(Problems, AFollowerIsNotReadyUntilItHasItsSnapshot) {
   EXPECT_EQ(Of(follower), "not ready catching_up");
   EXPECT_NE(client("INFO replication").find("state=send_bulk"), std::string::npos);
   const Client there{group, group.at(follower), group.at(follower).Connect()};
-  EXPECT_NE(there("INFO replication").find("master_sync_in_progress:1"), std::string::npos);
+  const std::string info = there("INFO replication");
+  EXPECT_NE(info.find("master_sync_in_progress:1\r\nmaster_sync_total_bytes:2"), std::string::npos);
+  EXPECT_NE(info.find("master_sync_read_bytes:"), std::string::npos);
+  EXPECT_EQ(info.find("master_sync_read_bytes:0"), std::string::npos);
   EXPECT_EQ(there("RAFT INFO").find("lag_entries\r\n:0\r"), std::string::npos);
   group.Advance(30'000'000);
   EXPECT_EQ(Of(leader) + ", " + Of(follower), "ready, ready");
