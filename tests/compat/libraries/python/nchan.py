@@ -58,10 +58,11 @@ class Nginx:
                          stdin=subprocess.DEVNULL, stdout=sys.stderr)
 
     @contextlib.contextmanager
-    def request(self, path: str, accept: str, body: str | None = None) -> Iterator[http.client.HTTPResponse]:
+    def request(self, path: str, accept: str, body: str | None = None,
+                timeout_s: float = PATIENCE_S) -> Iterator[http.client.HTTPResponse]:
         with contextlib.closing(http.client.HTTPConnection("localhost")) as connection:
             connection.sock = socket.socket(socket.AF_UNIX)
-            connection.sock.settimeout(PATIENCE_S)
+            connection.sock.settimeout(timeout_s)
             connection.sock.connect(self.address)
             connection.request("POST" if body else "GET", path, body, {"Accept": accept})
             with connection.getresponse() as response:
@@ -69,14 +70,15 @@ class Nginx:
                     raise ConnectionError(f"HTTP {response.status} for {path}")
                 yield response
 
-    def publish(self, channel: int, text: str) -> int:
+    def publish(self, channel: int, text: str, timeout_s: float = PATIENCE_S) -> int:
         """Returns the number of subscribers."""
-        with self.request(f"/publish?id={channel}", "text/json", text) as response:
+        with self.request(f"/publish?id={channel}", "text/json", text, timeout_s) as response:
             return int(json.load(response)["subscribers"])
 
     def serves(self) -> bool:
+        """Nchan may never forward or answer a request that arrives while it connects, also with Valkey."""
         try:
-            return self.publish(0, PROBE) == 0
+            return self.publish(0, PROBE, timeout_s=1) == 0
         except OSError:
             return False
 
