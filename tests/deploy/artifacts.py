@@ -30,7 +30,8 @@ def released_package(commit: str, target: Path) -> None:
         run(tree / "scripts/package-manual", *programs, tree / "deploy/kvorum.conf", build / "manual")
         script = tree / "scripts/package"
         lines = script.read_text().splitlines(keepends=True)
-        script.write_text("".join(line for line in lines if not line.startswith(("scripts/build ", "cmake --build "))))
+        builds = ("scripts/build ", "cmake --build ")
+        script.write_text("".join(line for line in lines if not line.lstrip().startswith(builds)))
         # Without git, the package's version would have the present time, and be the newer one.
         run("env", "SOURCE_DATE_EPOCH=0", "OPTIMIZED=no", script)
         shutil.copy(next(tree.glob("build/kvorum_*.deb")), target)
