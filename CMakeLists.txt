@@ -1,12 +1,13 @@
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 3.25...4.4)
 project(kvorum VERSION 0.8.0 LANGUAGES C CXX)
 
 if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE Release CACHE STRING "Release, RelWithDebInfo or Debug" FORCE)
 endif()
-set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF) # There are none, and the scan costs time.
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 
@@ -17,6 +18,7 @@ option(KVORUM_BENCHMARKS "Build the benchmarks" ${KVORUM_DEVELOPER})
 option(KVORUM_FUZZ "Build the libFuzzer targets of tests/fuzz (clang only)" OFF)
 set(KVORUM_SANITIZE "" CACHE STRING "Sanitizers, for example address,undefined or thread")
 
+include(cmake/toolchain.cmake)
 include(cmake/ccache.cmake)
 include(cmake/units.cmake)
 include(cmake/compile.cmake)

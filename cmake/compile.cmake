@@ -21,6 +21,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # not ours.
   target_compile_options(kvorum_options INTERFACE
     -Wno-stringop-overflow -Wno-stringop-overread -Wno-array-bounds)
+  # Debian's Abseil includes <ciso646>, which libstdc++ answers with a #warning.
+  target_compile_options(kvorum_options INTERFACE -Wno-cpp)
   # In a unit (units.cmake), g++ takes each source for a header.
   target_compile_options(kvorum_options INTERFACE -Wno-subobject-linkage)
   # The compiler collects its garbage less often.
@@ -84,14 +86,19 @@ endfunction()
 
 # For test cases, which take longer to compile than to run. clang without optimization needs less than
 # half of g++'s time, and the objects of both can be linked. ccache exchanges the compiler.
-find_program(KVORUM_QUICK_CXX clang++-19)
+find_program(KVORUM_QUICK_CXX clang++-22)
+# Both must use the same libstdc++, but clang would choose the distribution's.
+execute_process(COMMAND ${CMAKE_CXX_COMPILER} -print-libgcc-file-name OUTPUT_VARIABLE libgcc)
+cmake_path(GET libgcc PARENT_PATH KVORUM_GCC_FOLDER)
 function(kvorum_compile_quickly name)
   if(NOT (KVORUM_DEVELOPER AND KVORUM_QUICK_CXX AND CCACHE_PROGRAM IN_LIST CMAKE_CXX_COMPILER_LAUNCHER)
-     OR NOT CMAKE_BUILD_TYPE STREQUAL "Release" OR CMAKE_CROSSCOMPILING OR KVORUM_SANITIZE)
+     OR NOT CMAKE_BUILD_TYPE STREQUAL "Release" OR CMAKE_CROSSCOMPILING OR KVORUM_SANITIZE
+     OR NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     return()
   endif()
   set_target_properties(${name} PROPERTIES DISABLE_PRECOMPILE_HEADERS ON
     CXX_COMPILER_LAUNCHER "env;CCACHE_COMPILER=${KVORUM_QUICK_CXX};${CMAKE_CXX_COMPILER_LAUNCHER}")
+  target_compile_options(${name} PRIVATE --gcc-install-dir=${KVORUM_GCC_FOLDER})
   target_compile_options(${name} PRIVATE -O0 -Wno-unknown-warning-option
     -Wno-unused-command-line-argument -Wno-deprecated-declarations)
 endfunction()

@@ -33,7 +33,7 @@ class Stamps:
         self.root = root
         self.contents = {}
         self.rules = (root / ".clang-tidy").read_bytes()
-        version = subprocess.run(["clang-tidy-19", "--version"], capture_output=True, check=True)
+        version = subprocess.run(["clang-tidy-22", "--version"], capture_output=True, check=True)
         self.version = version.stdout
 
     def content(self, path):
@@ -94,7 +94,7 @@ def check(source, build, line_filter):
     begun = time.monotonic()
     # The stable_sort of libstdc++ 12 uses functions that it calls deprecated itself.
     run = subprocess.run(
-        ["clang-tidy-19", "-p", build, "--quiet", "--extra-arg=-Wno-unknown-warning-option",
+        ["clang-tidy-22", "-p", build, "--quiet", "--extra-arg=-Wno-unknown-warning-option",
          "--extra-arg=-Wno-unused-command-line-argument",
          "--extra-arg=-Wno-deprecated-declarations", "--warnings-as-errors=*", *line_filter, source],
         capture_output=True, text=True)

@@ -7,7 +7,6 @@ kvorum_test(load_test
     tally_test.cc
   LINK kvorum_load)
 
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME load_runs_test COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/load_runs_test.py
   ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 set_tests_properties(load_runs_test PROPERTIES TIMEOUT 240 LABELS e2e RUN_SERIAL ON)

@@ -30,7 +30,6 @@ kvorum_test(chaos_scenarios_test
 set_tests_properties(chaos_scenarios_test PROPERTIES RUN_SERIAL ON)
 
 # All features at once, and the tests of its checks. Both need kvorum-chaos as the checker.
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME everything_test
   COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/everything/everything_test.py
     $<TARGET_FILE:kvorum-server> $<TARGET_FILE:kvorum-chaos> --seed 1 --seconds 60)

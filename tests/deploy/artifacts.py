@@ -38,20 +38,20 @@ def released_package(commit: str, target: Path) -> None:
 
 
 def base_release(compiles: bool) -> str:
-    """The programs of build/release need the libraries of this machine's Debian release."""
+    """The programs of build/distribution need the libraries of this machine's Debian release."""
     if compiles:
         return str(re.findall(r"^ARG DEBIAN=(\d+)$", (SOURCE / "Dockerfile").read_text(), re.M)[0])
     return platform.freedesktop_os_release()["VERSION_ID"]
 
 
 def dockerfile(folder: Path, compiles: bool) -> list[object]:
-    """The options of a build. Unless it `compiles`, the programs of build/release replace the build stage."""
+    """The options of a build. Unless it `compiles`, the programs of build/distribution replace the build stage."""
     if compiles:
         return ["--file", SOURCE / "Dockerfile", SOURCE]
     programs = folder / "programs/out"
     programs.mkdir(parents=True, exist_ok=True)
     for name in PROGRAMS:
-        run("strip", "-o", programs / name, SOURCE / "build/release/bin" / name)
+        run("strip", "-o", programs / name, SOURCE / "build/distribution/bin" / name)
     text = (SOURCE / "Dockerfile").read_text()
     (folder / "Dockerfile").write_text(f"ARG DEBIAN={base_release(compiles)}" + text[text.rindex("\nFROM "):])
     return ["--build-context", f"build={folder}/programs", "--file", folder / "Dockerfile", SOURCE]

@@ -9,7 +9,6 @@ kvorum_test(durability_test SOURCES durability_test.cc LINK kvorum_test_cluster 
 set_tests_properties(durability_test PROPERTIES RUN_SERIAL ON)
 
 # Python's standard library only. kvorum_cluster.py has the nodes and a client.
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(SERVER $<TARGET_FILE:kvorum-server>)
 
 # kvorum_e2e(<name> ... [ALONE] WITH <argument> ...): runs each <name>.py, whose first lines say

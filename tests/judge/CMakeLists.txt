@@ -32,7 +32,6 @@ kvorum_test(shortcuts_test
   LABELS extended)
 kvorum_knows_source_dir(shortcut_twins.cc shortcuts_test.cc)
 
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 kvorum_program(kvorum-costs COLD SOURCES costs.cc ../server/node_fixture.cc
   LINK kvorum_commands kvorum_tool kvorum_memory_files GTest::gtest)
 kvorum_compile_quickly(kvorum-costs)

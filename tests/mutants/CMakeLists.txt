@@ -1,4 +1,3 @@
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME mutants_apply
   COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/mutants_test.py ${PROJECT_SOURCE_DIR})
 set_tests_properties(mutants_apply PROPERTIES TIMEOUT 60 LABELS tidy)
