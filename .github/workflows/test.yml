@@ -8,17 +8,29 @@ permissions:
   contents: read
 
 jobs:
-  debian:
+  fresh-debian:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 45
     container:
       image: debian:12
       options: --init
     steps:
       - run: apt-get update && apt-get install -y ca-certificates git make
       - uses: actions/checkout@v4
+      - run: make cluster cluster-stop
+
+  test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    container:
+      image: gcc:16
+      options: --init
+    steps:
+      - uses: actions/checkout@v4
         with:
           fetch-depth: 0 # The lint compares with an earlier commit.
+      - uses: actions/setup-python@v5 # This reads .python-version.
+      - run: pip install 'cmake~=4.4'
       - run: git config --global --add safe.directory "$PWD"
       - run: make precheck
       - run: make test
