@@ -164,7 +164,7 @@ uint64_t OrderOfText(std::string_view text) {
     for (size_t i = 0; i < text.size(); ++i)
       bytes |= uint64_t{static_cast<uint8_t>(text[i])} << (8 * i);
   }
-  return __builtin_bswap64(bytes);
+  return std::byteswap(bytes);
 }
 
 // False: the weight is no number.

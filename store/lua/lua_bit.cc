@@ -26,7 +26,7 @@ int Push(lua_State* lua, uint32_t bits) {
 
 int ToBit(lua_State* lua) { return Push(lua, BitsAt(lua, 1)); }
 int Not(lua_State* lua) { return Push(lua, ~BitsAt(lua, 1)); }
-int Swap(lua_State* lua) { return Push(lua, __builtin_bswap32(BitsAt(lua, 1))); }
+int Swap(lua_State* lua) { return Push(lua, std::byteswap(BitsAt(lua, 1))); }
 
 template <class Operation>
 int Fold(lua_State* lua, Operation operation) {

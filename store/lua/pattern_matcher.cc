@@ -68,7 +68,7 @@ struct Retry {
 // Lua allocates each part of a format, so formatting the text with "%s" would change addresses.
 [[noreturn, gnu::cold, gnu::noinline]] void RaisePatternError(lua_State* lua, const char* format) {
   luaL_error(lua, format);
-  __builtin_unreachable();
+  std::unreachable();
 }
 
 }  // namespace

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/rdb/packed_entries.h"
 
+#include <bit>
+
 #include "store/rdb/listpack.h"
 
 namespace kvorum::store {
@@ -85,7 +87,7 @@ std::string_view PackedEntries::TakeFromZiplist() {
     const size_t high = (first & 0x3FU) << 8;
     return in_.Take(high | in_.U8());
   }
-  if (first == 0x80) return in_.Take(__builtin_bswap32(in_.U32()));
+  if (first == 0x80) return in_.Take(std::byteswap(in_.U32()));
   if (first == 0xC0) return Integer(in_.Fixed<int16_t>());
   if (first == 0xD0) return Integer(in_.Fixed<int32_t>());
   if (first == 0xE0) return Integer(in_.Fixed<int64_t>());

@@ -64,10 +64,10 @@ void PutRdbLength(std::string& out, uint64_t length) {
   }
   if (length <= UINT32_MAX) {
     PutU8(out, kLength32);
-    return PutU32(out, __builtin_bswap32(static_cast<uint32_t>(length)));
+    return PutU32(out, std::byteswap(static_cast<uint32_t>(length)));
   }
   PutU8(out, kLength64);
-  PutU64(out, __builtin_bswap64(length));
+  PutU64(out, std::byteswap(length));
 }
 
 void PutRdbString(std::string& out, std::string_view text) {
@@ -87,9 +87,9 @@ void PutRdbString(std::string& out, std::string_view text) {
 bool RdbReader::LengthOrEncoding(uint64_t& length, uint8_t& encoding) {
   const uint8_t first = in_.U8();
   if (first == kLength32) {
-    length = __builtin_bswap32(in_.U32());
+    length = std::byteswap(in_.U32());
   } else if (first == kLength64) {
-    length = __builtin_bswap64(in_.U64());
+    length = std::byteswap(in_.U64());
   } else if (first >= kEncoded) {
     encoding = first & 0x3F;
     return false;

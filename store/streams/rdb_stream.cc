@@ -11,6 +11,7 @@
 #include "store/streams/rdb_stream.h"
 
 #include <algorithm>
+#include <bit>
 #include <map>
 #include <utility>
 #include <vector>
@@ -31,12 +32,12 @@ constexpr int64_t kSameNames = 2;
 constexpr size_t kIdBytes = 16;
 
 void PutId(std::string& out, StreamId id) {
-  PutU64(out, __builtin_bswap64(id.ms));
-  PutU64(out, __builtin_bswap64(id.sequence));
+  PutU64(out, std::byteswap(id.ms));
+  PutU64(out, std::byteswap(id.sequence));
 }
 StreamId TakeId(Reader& in) {
-  const uint64_t ms = __builtin_bswap64(in.U64());
-  return {ms, __builtin_bswap64(in.U64())};
+  const uint64_t ms = std::byteswap(in.U64());
+  return {ms, std::byteswap(in.U64())};
 }
 void PutIdAsLengths(std::string& out, StreamId id) {
   PutRdbLength(out, id.ms);
