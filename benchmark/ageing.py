@@ -26,7 +26,7 @@ class Phase:
     expires_at_ms: int | None  # when most of its keys expire
 
     @staticmethod
-    def numbered(number: int, ends_at_ms: int) -> "Phase":
+    def numbered(number: int, ends_at_ms: int) -> Phase:
         expires = number % MASS_EXPIRY_EVERY == MASS_EXPIRY_EVERY - 1
         return Phase(SIZES[number % len(SIZES)], ends_at_ms if expires else None)
 

@@ -87,7 +87,7 @@ class Account:
         self.ending = threading.Event()
         self.thread = threading.Thread(target=self.watch)
 
-    def __enter__(self) -> "Account":
+    def __enter__(self) -> Account:
         self.thread.start()
         return self
 

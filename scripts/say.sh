@@ -31,7 +31,7 @@ describe_sources() {
 # Prints the folder of a Python environment with scripts/requirements.txt, and installs it if necessary.
 python_tools() {
   local tools
-  tools="$CACHE/python-$(cksum <scripts/requirements.txt | cut -d' ' -f1)"
+  tools="$CACHE/python-$(cat .python-version scripts/requirements.txt | cksum | cut -d' ' -f1)"
   if ! "$tools/bin/mypy" --version >/dev/null 2>&1; then
     say "installing Python tools into $tools" >&2
     python3 -m venv --clear "$tools" >&2 &&

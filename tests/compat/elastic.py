@@ -138,7 +138,7 @@ def main(server):
         cluster.settle(1)
         trial = Trial(cluster, commands, stack)
         trial.run()
-        verdicts = list(map(trial.judge, trial.writers, trial.scanners))
+        verdicts = list(map(trial.judge, trial.writers, trial.scanners, strict=True))
         assert trial.lasting_keys() == trial.lasting, "values, TTLs or consumer groups have changed"
     return 0 if all(verdicts) else 1
 

@@ -206,7 +206,7 @@ class Division(unittest.TestCase):
                 log = subprocess.run([TOOL, "log", archive, "--history", history, "--match", "lset"],
                                      capture_output=True, check=False)
                 return log.stdout and glob.glob(f"{history}*.snap", root_dir=archive)
-            wait_until(lambda: all(map(archived, histories, "ba")), "both histories")
+            wait_until(lambda: all(map(archived, histories, "ba", strict=True)), "both histories")
             cluster.kill_all()
             for (number, node), history in zip(cluster.nodes.items(), histories, strict=True):
                 shutil.rmtree(node.dir)

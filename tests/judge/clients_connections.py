@@ -96,7 +96,7 @@ class Participant(Twins):
                 or ours.startswith((b"-NOGROUP", b"-WRONGTYPE")) and theirs.startswith(LOST_GROUP))
         (our_line, our_parts, _), (their_line, their_parts, _) = split(ours), split(theirs)
         return bool(step.queued) and our_line == their_line and all(
-            map(self.agrees, step.queued, our_parts, their_parts))
+            map(self.agrees, step.queued, our_parts, their_parts, strict=False))
 
     def expect(self, step: Step, theirs: bytes) -> None:
         try:

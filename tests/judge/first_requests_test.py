@@ -83,7 +83,7 @@ class FirstRequests(unittest.TestCase):
             for client, steps in zip(clients, requests, strict=True):
                 send(client, steps)
             cluster.start_all()
-            return list(map(replies_to, clients, requests))
+            return list(map(replies_to, clients, requests, strict=True))
 
     def compare(self, shards: int, seed: int) -> None:
         requests = requests_of(seed)
@@ -100,7 +100,7 @@ class FirstRequests(unittest.TestCase):
         executed = [(steps, ours, later) for steps, ours, later in zip(requests, first, settled, strict=True)
                     if not (any(reply.startswith(RETRYABLE) for reply in ours) and documented("retry"))]
         differences = [f"{text_of(steps)}\n  first:   {ours}\n  settled: {later}"
-                       for steps, ours, later in executed if not all(map(agree, steps, ours, later))]
+                       for steps, ours, later in executed if not all(map(agree, steps, ours, later, strict=True))]
         if differences:
             self.fail("\n".join([f"seed {seed}: {len(differences)} requests differ", *differences[:MOST_REPORTED]]))
         self.assertGreater(len(executed), len(requests) // 3, "too few requests were executed")

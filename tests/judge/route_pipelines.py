@@ -21,7 +21,7 @@ class Step(NamedTuple):
     command: tuple[bytes, ...]
     compare: str = "exact"
     refusal: bytes = b""
-    queued: tuple["Step", ...] = ()  # for EXEC
+    queued: tuple[Step, ...] = ()  # for EXEC
     called: bytes = b""  # for a script that returns the reply to one command: its name
     keys: tuple[bytes, ...] = ()  # where a test needs them
     only_reads: bool = False

@@ -43,7 +43,7 @@ def agree(step, kvorum, redis):
         return kvorum in (keys or (b"$-1\r\n", b"_\r\n"))
     if step.queued:
         (our_line, ours, _), (their_line, theirs, _) = split(kvorum), split(redis)
-        return our_line == their_line and all(map(agree, step.queued, ours, theirs))
+        return our_line == their_line and all(map(agree, step.queued, ours, theirs, strict=False))
     if (step.called or step.command[0])[:1] in b"zZ":
         kvorum, redis = without_minus_zero(kvorum), without_minus_zero(redis)
     # Kvorum checks the arguments before the data, so it may name another fault, or one that Redis ignores.
