@@ -100,8 +100,8 @@ class Certificates(WithSite):
     def test_a_later_balancer_and_an_ed25519_ca_with_its_key_in_the_bundle(self):
         site = self.site
         site.run(INIT_ONE)
-        site.run("openssl req -x509 -newkey ed25519 -nodes -subj /CN=ca -keyout prod/ca.key -out new.crt && "
-                 "cat new.crt >>prod/ca.crt")
+        site.run("openssl req -x509 -newkey ed25519 -nodes -subj /CN=ca -keyout prod/ca.key -out new.crt "
+                 "-addext keyUsage=critical,keyCertSign && cat new.crt >>prod/ca.crt")
         site.run(recipe("operate/load-balancer.md", "Add the balancer's name later")[0])
         site.run("tee prod/ca.crt prod/*/ca.crt <new.crt && cat prod/ca.key >>prod/ca.crt")
         self.start()
