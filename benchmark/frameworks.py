@@ -38,7 +38,7 @@ def install(folder: str, names: list[str]) -> None:
     shutil.copytree(HERE, folder, dirs_exist_ok=True)
     steps = []
     if {"celery", "rq", "django"} & set(names):
-        steps += [["/usr/bin/python3", "-m", "venv", "venv"],
+        steps += [[sys.executable, "-m", "venv", "venv"],
                   ["venv/bin/pip", "install", "--quiet", "--requirement", "requirements.txt"]]
     if "bullmq" in names:
         steps += [["npm", "install", "--no-audit", "--no-fund", "--silent"]]

@@ -45,11 +45,11 @@ def node(folder, program="client.js"):
     return folder, prepare
 
 
-def python(program, requirements="requirements.txt"):
+def python(program, requirements="requirements.txt", interpreter=sys.executable):
     """Each file of requirements has its own environment."""
     def prepare(folder):
         venv = os.path.join(folder, "venv-" + requirements.removesuffix(".txt"))
-        build(["/usr/bin/python3", "-m", "venv", venv], folder)
+        build([interpreter, "-m", "venv", venv], folder)
         build([f"{venv}/bin/pip", "install", "--quiet", "--requirement", requirements], folder)
         return [f"{venv}/bin/python", os.path.join(folder, program)]
     return "libraries/python", prepare
@@ -118,12 +118,13 @@ BALANCED_ONLY = {
 
 # These use FT.* through a proxy port. They too work until the end of their standard input.
 SEARCHING = {
-    "langchain-redis": python("search_langchain.py", "requirements-search.txt"),
     "langgraph": python("search_langgraph.py", "requirements-search.txt"),
-    "llamaindex": python("search_llamaindex.py", "requirements-llamaindex.txt"),
     "redis-om-node": node("libraries/node", "redis_om.js"),
     "redis-om-python": python("search_redis_om.py", "requirements-search.txt"),
     "redisvl": python("search_redisvl.py", "requirements-search.txt"),
+    # These have no release for Python 3.14.
+    "langchain-redis": python("search_langchain.py", "requirements-langchain.txt", "/usr/bin/python3"),
+    "llamaindex": python("search_llamaindex.py", "requirements-llamaindex.txt", "/usr/bin/python3"),
 }
 # The settings that a program needs with several shards.
 SPLIT_COMMANDS = ("--proxy-split-commands", "yes")

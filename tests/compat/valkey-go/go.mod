@@ -1,5 +1,5 @@
 module kvorum.dev/compat
 
-go 1.26
+go 1.27
 
-require github.com/valkey-io/valkey-go v1.0.80
+require github.com/valkey-io/valkey-go v1.0.81

@@ -1,6 +1,6 @@
 module kvorum.dev/compat
 
-go 1.26
+go 1.27
 
 require (
 	github.com/redis/go-redis/v9 v9.24.1

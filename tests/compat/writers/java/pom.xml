@@ -9,6 +9,9 @@
   <groupId>dev.kvorum</groupId>
   <artifactId>compat-writers</artifactId>
   <version>1</version>
+  <properties>
+    <java.version>25</java.version>
+  </properties>
   <dependencies>
     <!-- This brings Lettuce, in the version that Spring Boot has chosen. -->
     <dependency>
