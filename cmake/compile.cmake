@@ -62,13 +62,20 @@ target_link_options(kvorum_options INTERFACE -pie -Wl,-z,relro,-z,now)
 # All symbols are bound at the start, so calls into shared libraries need no stubs.
 target_compile_options(kvorum_options INTERFACE -fno-plt)
 
+# CMake warns of each target that reuses headers while they are disabled.
+function(kvorum_reuse_headers name from)
+  if(NOT CMAKE_DISABLE_PRECOMPILE_HEADERS)
+    target_precompile_headers(${name} REUSE_FROM ${from})
+  endif()
+endfunction()
+
 # PRECOMPILED <header> ...: headers of ours that nearly every source of the target includes. They are
 # parsed once for the target, and a change of theirs rebuilds it as a whole.
 function(kvorum_precompile name common)
   if(ARGN)
     target_precompile_headers(${name} PRIVATE ${KVORUM_COMMON_HEADERS} ${ARGN})
   else()
-    target_precompile_headers(${name} REUSE_FROM ${common})
+    kvorum_reuse_headers(${name} ${common})
   endif()
 endfunction()
 
@@ -144,7 +151,7 @@ function(kvorum_program name)
   if(ARG_COLD)
     kvorum_optimize_less(${name})
   endif()
-  target_precompile_headers(${name} REUSE_FROM kvorum_common_headers)
+  kvorum_reuse_headers(${name} kvorum_common_headers)
 endfunction()
 
 # kvorum_knows_source_dir(<source> ...): these sources of the present folder read files of the
