@@ -25,7 +25,7 @@ from typing import Any
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "e2e"))
 from balanced_systems import BalancedKvorum, BalancedSystem, BalancedValkey  # noqa: E402
-from kvorum_cluster import Cluster  # noqa: E402
+from kvorum_cluster import Cluster, free_port  # noqa: E402
 from kvorum_groups import SLOTS, Groups  # noqa: E402
 from kvorum_tls import TlsCluster  # noqa: E402
 
@@ -137,7 +137,9 @@ PROGRAMS = CLIENTS | LIBRARIES | BALANCED_ONLY | SEARCHING
 NEED_EVERY_REPLY = LIBRARIES.keys() - {"ioredis-users"}
 
 # In one mode, these programs ask a node for the leader, as they would ask Redis Sentinel.
-BY_SENTINEL = ["redis-py", "ioredis", "go-redis", "jedis", "redis-rs"]
+BY_SENTINEL = ["redis-py", "ioredis", "go-redis", "jedis"]
+# These refuse a port whose ROLE is not that of a Sentinel. Their third argument is then a node's sentinel-port.
+BY_SENTINEL_PORT = ["redis-rs"]
 # These also run against nodes that speak TLS alone. Their third argument is then the authority's file.
 WITH_TLS = ["redis-cli", "redis-py", "ioredis", "go-redis", "jedis"]
 
@@ -183,16 +185,30 @@ def run_program(command: list[str], fault: Callable[[], None], deadline_s: float
         end_all(process)
 
 
+class SentinelPorts(Cluster):
+    """The nodes share an address, so each has another sentinel-port."""
+
+    def __init__(self, server):
+        super().__init__(server)
+        self.sentinel_ports = {number: free_port() for number in self.nodes}
+
+    def arguments(self, number):
+        return [*super().arguments(number), "--sentinel-port", str(self.sentinel_ports[number])]
+
+
 def run_client(command, mode, server):
     """Runs one client against a new cluster. The leader is killed a second after READY."""
     mode, _, tls = mode.partition("+")
-    with TlsCluster(server, options=["--tls-auth-clients", "no"]) if tls else Cluster(server) as cluster:
-        authority = [cluster.authority.cert] if tls else []
+    kind = SentinelPorts if mode == "sentinel-port" else Cluster
+    with TlsCluster(server, options=["--tls-auth-clients", "no"]) if tls else kind(server) as cluster:
+        more = [cluster.authority.cert] if tls else []
         leader = cluster.wait_for_leader()
         follower = next(n for n in cluster.nodes if n != leader)
         node = cluster.nodes[follower]
         port = node.proxy_port if mode == "plain" else node.port
-        code, lines = run_program(command + [mode, str(port), *authority], lambda: cluster.kill(leader),
+        if kind is SentinelPorts:
+            more = [str(cluster.sentinel_ports[follower])]
+        code, lines = run_program(command + [mode, str(port), *more], lambda: cluster.kill(leader),
                                   stdin=subprocess.PIPE)
         return verdict(code, lines)
 
@@ -256,7 +272,7 @@ def run_redis_benchmark(port):
 def direct_modes(name: str) -> list[str]:
     if name not in CLIENTS:
         return ["plain"] * (name in LIBRARIES or name in SEARCHING) + ["shards"] * (name in SEARCHING)
-    modes = ["cluster", "plain"] + ["sentinel"] * (name in BY_SENTINEL)
+    modes = ["cluster", "plain"] + ["sentinel"] * (name in BY_SENTINEL) + ["sentinel-port"] * (name in BY_SENTINEL_PORT)
     return modes + [mode + "+tls" for mode in modes if name in WITH_TLS]
 
 

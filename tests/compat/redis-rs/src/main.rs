@@ -125,8 +125,8 @@ fn main() -> RedisResult<()> {
         // Its connection to a cluster takes no transactions.
         return load(move || client.get_connection(), &url, false);
     }
-    let sentinel = arguments[1] == "sentinel";
-    let node = url.clone();
+    let sentinel = arguments[1] == "sentinel-port";
+    let node = format!("redis://127.0.0.1:{}", arguments[if sentinel { 3 } else { 2 }]);
     let connect = move || {
         if !sentinel {
             return redis::Client::open(node.as_str())?.get_connection();
