@@ -105,9 +105,8 @@ function(kvorum_compile_quickly name)
   endif()
   set_target_properties(${name} PROPERTIES DISABLE_PRECOMPILE_HEADERS ON
     CXX_COMPILER_LAUNCHER "env;CCACHE_COMPILER=${KVORUM_QUICK_CXX};${CMAKE_CXX_COMPILER_LAUNCHER}")
-  target_compile_options(${name} PRIVATE --gcc-install-dir=${KVORUM_GCC_FOLDER})
-  target_compile_options(${name} PRIVATE -O0 -Wno-unknown-warning-option
-    -Wno-unused-command-line-argument -Wno-deprecated-declarations)
+  target_compile_options(${name} PRIVATE --gcc-install-dir=${KVORUM_GCC_FOLDER} -O0
+    -Wno-unknown-warning-option -Wno-unused-command-line-argument -Wno-deprecated-declarations)
 endfunction()
 
 # For the present folder and those below it. With ASan's checks, optimizing this code would take longer
