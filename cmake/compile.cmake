@@ -37,6 +37,7 @@ else()
   target_compile_options(kvorum_options INTERFACE -Wno-gnu-zero-variadic-macro-arguments -Wno-missing-designated-field-initializers)
   # The stable_sort of libstdc++ 12 uses functions that it calls deprecated itself.
   target_compile_options(kvorum_options INTERFACE -Wno-deprecated-declarations)
+  target_compile_options(kvorum_options INTERFACE -Wno-cpp) # <ciso646>, as above
 endif()
 if(KVORUM_SANITIZE)
   target_compile_options(kvorum_options INTERFACE -fsanitize=${KVORUM_SANITIZE} -fno-sanitize-recover=all)
