@@ -27,6 +27,7 @@ class Shards(Cluster):
 
     def __init__(self, *options):
         super().__init__(SERVER, nodes=9, start=False, options=options)
+        self.extras = ()  # of the first shard, which cannot bootstrap while one of them is down
 
     def address(self, number):
         return f"127.0.0.1:{self.nodes[number].port}@{self.nodes[number].peer_port}"
@@ -39,6 +40,8 @@ class Shards(Cluster):
                  "--proxy-port", node.proxy_port, "--metrics-port", node.metrics_port, "--cluster-secret", SECRET]
         if shard > 1:
             words += ["--shard-number", shard, "--shard-parent", *map(self.address, seeds_of(shard - 1))]
+        elif self.extras:
+            words += ["--cluster-extra-nodes", " ".join(map(self.address, self.extras))]
         return [self.server, *map(str, words + self.options)]
 
     def run(self, *shards):
@@ -242,6 +245,7 @@ class Scale(unittest.TestCase):
     def test_a_lost_shard_stays_down_until_it_is_restored(self):
         cluster = self.start(1, 2)
         cluster.scale(2)
+        cluster.extras = seeds_of(2)
         cluster.fill()
         backup = Path(cluster.folder, "backup")
         self.assertEqual(cluster.tool("backup", backup, "--all-shards")[0], 0)
