@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/lua/lua_region.h"
 
+#include <absl/base/config.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <bit>
@@ -233,3 +236,15 @@ void* LuaRegion::Allocate(void* /*unused*/, void* block, size_t old_bytes, size_
 }
 
 }  // namespace kvorum::store
+
+#ifdef ABSL_HAVE_ADDRESS_SANITIZER
+// ASan calls this before it reserves 4 TiB for its heap in the highest gap, which would cover the
+// region. With this page below the region, that gap is too small. ASan's mmap is not ready yet.
+// NOLINTNEXTLINE(readability-identifier-naming)
+extern "C" [[gnu::no_sanitize_address]] const char* __asan_default_options() {
+  constexpr size_t kLargestPage = 64 << 10;
+  syscall(SYS_mmap, kvorum::store::LuaRegion::kAddress - kLargestPage, kLargestPage, PROT_NONE,
+          kvorum::store::kMapFlags | MAP_FIXED_NOREPLACE, -1, 0L);
+  return "";
+}
+#endif

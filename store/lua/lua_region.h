@@ -30,8 +30,8 @@ namespace kvorum::store {
 
 class LuaRegion {
  public:
-  // This address is free in ordinary programs and in those with sanitizers. If it cannot be mapped,
-  // the process says why and ends.
+  // This address is free in ordinary programs and under TSan, and is kept free under ASan. If it
+  // cannot be mapped, the process says why and ends.
   static constexpr uintptr_t kAddress = 0x7E90'0000'0000;
   static constexpr size_t kBytes = kLeastLuaBytes;
 
