@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Changes of the voters that arrive before every voter has answered a new leader.
+// Changes of the members that not every node has heard of yet.
 #include <gtest/gtest.h>
 
+#include "server/node/cluster/neighbours.h"
 #include "tests/server/node_fixture.h"
+#include "tests/server/sharded_nodes.h"
 
 namespace kvorum::server {
 namespace {
@@ -36,6 +38,20 @@ TEST(NewLeader, RefusesToDependOnADeadVoter) {
 
 TEST(NewLeader, DoesNotWaitWithForce) {
   EXPECT_EQ(RemoveAfterTransfer(20'000, " FORCE"), "proposed");
+}
+
+// Until another shard hears of a new member, it takes an id below one that it has removed for a
+// removed one. Only automatic ids tell it whose they are.
+TEST_F(ShardedNodes, OnlyItsOwnShardCanTellANodeThatItWasRemoved) {
+  const uint64_t id = Follower();
+  Neighbours& neighbours = group.at(id).node().neighbours();
+  for (const uint64_t other : {4U, 7U}) neighbours.ToldRemoved(NodeId(other));
+  group.Advance(3'000'000);
+  EXPECT_FALSE(neighbours.Removed());
+  EXPECT_EQ(At(id)("SET b 1"), "+OK\r\n");
+
+  neighbours.ToldRemoved(NodeId(Leader()));
+  EXPECT_TRUE(neighbours.Removed());
 }
 
 }  // namespace
