@@ -236,12 +236,16 @@ class PodRunner(threading.Thread):
                   for volume in pod["spec"].get("volumes", []) if "persistentVolumeClaim" in volume]
         return all(claim and "deletionTimestamp" not in claim["metadata"] for claim in claims)
 
+    def remove(self, uid):
+        pod = self.pods.pop(uid)
+        pod.kill()
+        self.publish_names(pod.meta["namespace"])
+        return pod
+
     def step(self):
         listed = {pod["metadata"]["uid"]: pod for pod in self.plane.request("GET", "/api/v1/pods")["items"]}
         for uid in set(self.pods) - set(listed):
-            gone = self.pods.pop(uid)
-            gone.kill()
-            self.publish_names(gone.meta["namespace"])
+            self.remove(uid)
         for uid, wanted in listed.items():
             deleted = "deletionTimestamp" in wanted["metadata"]
             if uid not in self.pods:
@@ -253,7 +257,8 @@ class PodRunner(threading.Thread):
             elif not deleted:
                 self.pods[uid].tend()
             elif self.pods[uid].terminate():
-                self.plane.request("DELETE", self.pods[uid].path,
+                # As with a kubelet, the pod is gone before kubectl can see that.
+                self.plane.request("DELETE", self.remove(uid).path,
                                    {"gracePeriodSeconds": 0, "preconditions": {"uid": uid}})
 
     def run(self):
