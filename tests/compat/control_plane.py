@@ -78,6 +78,7 @@ class ControlPlane(contextlib.ExitStack):
             with direct.open(request, timeout=60) as reply:
                 return json.load(reply)
         except urllib.error.HTTPError as error:
+            error.close()
             if error.code == 404:
                 return None
             raise
