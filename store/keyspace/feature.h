@@ -162,6 +162,8 @@ inline constexpr FeatureLevel kScriptPagesLevel = 13;
 inline constexpr FeatureLevel kModulesLevel = 13;
 // Clusters with automatic node ids can have several shards.
 inline constexpr FeatureLevel kShardNumberLevel = 13;
+// Functions that a shard imports from a running server do not spread to other shards.
+inline constexpr FeatureLevel kImportedFunctionsLevel = 13;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
 inline constexpr size_t kMaxReleaseBytes = 32;

@@ -103,11 +103,18 @@ bool ReadLibrary(std::string_view text, resp::Reply& reply, FunctionLibrary& lib
 }
 
 // Cluster clients send FUNCTION to each shard themselves, and would get "already exists" if it
-// spread. So only the forms for all shards and the steps of transactions get a stamp.
+// spread. So would an import from a server, which each shard reads at its own pace. That leaves the
+// forms for all shards, the steps of transactions and imported files.
+bool Spreads(Call& call) {
+  if (call.imports() && call.WritableKeyspace().import().from_server())
+    return call.feature_level() < kImportedFunctionsLevel;
+  return call.is_inner() || call.row().level >= kStampsLevel;
+}
+
 void Install(Call& call, FunctionLibraries libraries, bool replaces_all) {
   Keyspace& keyspace = call.WritableKeyspace();
   const std::optional<Stamp> stamp = keyspace.NextStamp(SharedKind::kFunctions);
-  if (stamp && (call.is_inner() || call.row().level >= kStampsLevel)) {
+  if (stamp && Spreads(call)) {
     StampedItems& items = keyspace.shared_changes().of(SharedKind::kFunctions);
     if (replaces_all) items.Clear(*stamp);
     StampLibraries(replaces_all ? FunctionLibraries() : call.functions(), libraries, *stamp, items);

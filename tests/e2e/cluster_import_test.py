@@ -109,6 +109,20 @@ class ClusterImport(unittest.TestCase):
             self.cut_over(tool)
         self.assert_equal_to(nodes[1:])
 
+    def test_a_shard_that_begins_late_loads_the_functions_itself(self):
+        early, late = masters = self.enterContext(redis_cluster(2))
+        for master in masters:
+            master("FUNCTION", "LOAD", LIBRARY)
+        # Both shards delete their functions first. They exchange changes within about a second.
+        early("CONFIG", "SET", "repl-diskless-sync-delay", 1)
+        late("CONFIG", "SET", "repl-diskless-sync-delay", 5)
+        self.start(shards=2)
+        self.client("CONFIG", "SET", "maxmemory-policy", "noeviction")  # Shards keep stamps from now on.
+        tool = self.begin_tool(early)
+        self.await_links()
+        self.cut_over(tool)
+        self.assertEqual([self.client("FCALL", "one", 1, key) for key in "ab"], [1, 1])
+
     def test_a_flush_or_full_sync_of_one_master_keeps_the_keys_of_the_others(self):
         nodes = self.enterContext(redis_cluster(3, "--enable-debug-command", "yes"))
         self.start(shards=1)

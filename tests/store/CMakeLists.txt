@@ -36,6 +36,7 @@ kvorum_test(store_test
     glob_test.cc
     group_test.cc
     hash_test.cc
+    imported_functions_test.cc
     large_scripts_test.cc
     list_test.cc
     limits_test.cc
