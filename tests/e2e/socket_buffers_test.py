@@ -43,12 +43,14 @@ class SocketBuffers(unittest.TestCase):
     def most_queued(self, side):
         """The bytes in the node's send or receive queues, once they have stopped growing."""
         port = f":{self.cluster.nodes[1].port:04X}"
-        history = []
+        history, by_client = [], {}
 
         def is_steady():
+            # The file can repeat or skip a row while other processes open and close sockets.
             rows = (line.split() for line in Path("/proc/net/tcp").read_text().splitlines())
-            history.append(sum(int(row[4].split(":")[side], 16) for row in rows
-                               if row[1].endswith(port) and row[3] == "01"))
+            by_client.update((row[2], int(row[4].split(":")[side], 16)) for row in rows
+                             if row[1].endswith(port) and row[3] == "01")
+            history.append(sum(by_client.values()))
             return history[-1] > CLIENTS * MIB // 16 and history[-20:] == history[-1:] * 20
         wait_until(is_steady, "full sockets")
         return max(history)
