@@ -122,6 +122,15 @@ class Scale(unittest.TestCase):
         self.assertEqual(code, 1, output)
         self.assertIn(text, output)
 
+    def assert_stays_waiting(self, cluster, text, *words):
+        """A short run may time out at an earlier wait, such as for a seed that was busy for a moment."""
+        def has_come_to_it():
+            code, output = cluster.tool(*words, "--timeout", 1)
+            self.assertEqual(code, 1, output)
+            self.assertIn("timed out while waiting for", output)
+            return text in output
+        wait_until(has_come_to_it, f"the tool says '{text}'")
+
     def test_it_grows_heals_shrinks_and_grows_again_after_the_cleanup(self):
         cluster = self.start(1, 2, 3)
         cluster.ask(1, "ACL", "SETUSER", "somebody")
@@ -147,8 +156,7 @@ class Scale(unittest.TestCase):
         self.assertNotIn("settings differ", output)
         self.assertRegex(output, f"a retired shard still run:.* {retired}.*\n.*delete their data")
         old_ids = [cluster.info(n)["node_id"] for n in seeds_of(3)]
-        self.assert_refused(cluster, "of which 0 have joined. Delete the data of these retired nodes",
-                            "scale", 3, "--timeout", 1)
+        self.assert_stays_waiting(cluster, "of which 0 have joined. Delete the data of these retired nodes", "scale", 3)
         cluster.wipe(*seeds_of(3))
         cluster.run(3)
         cluster.scale(3)
@@ -162,7 +170,7 @@ class Scale(unittest.TestCase):
         cluster = self.start(1, 2)
         cluster.fill()
         cluster.expect_ready(2)
-        self.assert_refused(cluster, "to watch its clients' requests for 10 more min", "scale", 2, "--timeout", 2)
+        self.assert_stays_waiting(cluster, "to watch its clients' requests for 10 more min", "scale", 2)
         cluster.ask(cluster.leader_of(1), "MGET", "a", "b")
         self.assert_refused(cluster, "needs proxy-split-commands: mget", "scale", 2)
         self.assertEqual(cluster.info(1)["groups"], 1)
@@ -239,8 +247,8 @@ class Scale(unittest.TestCase):
         cluster = self.start(1, 2)
         cluster.expect_ready(2)
         cluster.kill(5)
-        self.assert_refused(cluster, f"These learners do not answer: 127.0.0.1:{cluster.nodes[5].port}",
-                            "scale", 2, "--force", "--timeout", 1)
+        self.assert_stays_waiting(cluster, f"These learners do not answer: 127.0.0.1:{cluster.nodes[5].port}",
+                                  "scale", 2, "--force")
 
     def test_a_lost_shard_stays_down_until_it_is_restored(self):
         cluster = self.start(1, 2)
