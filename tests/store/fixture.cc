@@ -6,6 +6,8 @@
 #include "resp/parser.h"
 #include "resp/quoted.h"
 #include "store/command/families.h"
+#include "store/command/opcode.h"
+#include "store/merge_shared.h"
 #include "tests/store/printable.h"
 
 namespace kvorum::store {
@@ -96,6 +98,14 @@ void Store::Log(Opcode opcode, const Words& words) {
   Pulse();
 }
 
+void Store::Log(const ImportPiece& piece) {
+  EnvelopeWriter writer;
+  piece.AddTo(writer, machine_->import().run, machine_->import().pieces);
+  EnvelopeReader reader(writer.Finish(0, 0));
+  for (EnvelopeCommand command; reader.Next(command);)
+    Log(command.opcode, {command.args.begin(), command.args.end()});
+}
+
 void Store::ApplyGroup(const GroupRecord& own, const std::optional<GroupRecord>& child) {
   for (Machine* const one : {machine_.get(), follower_.get()})
     one->ApplyGroup(one->applied() + 1, own, child);
@@ -117,6 +127,18 @@ void Store::Reload() {
   EXPECT_TRUE(Load(*loaded, stream, machine_->applied()).ok());
   EXPECT_EQ(loaded->Digest(), machine_->Digest());
   machine_ = std::move(loaded);
+}
+
+GroupRecord ShardWith(uint64_t branch, uint64_t epoch, SlotRange slots) {
+  return {.branch = Branch(branch),
+          .epoch = epoch,
+          .slots = SlotSet::Of(slots),
+          .members = {{NodeId(branch + 1), ""}}};
+}
+
+void PlaceAsOneOfTwo(Store& store, uint64_t branch) {
+  store.ApplyGroup(ShardWith(branch, 1, branch == 0 ? kLowerHalf : kUpperHalf));
+  store.Log(Opcode::kMergeShared, MergeCommand({}));
 }
 
 std::vector<Words> EffectsFrom(const Machine& machine, uint64_t offset) {

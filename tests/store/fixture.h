@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "resp/reply.h"
+#include "store/entry/import.h"
 #include "store/machine.h"
 
 namespace kvorum::store {
@@ -59,6 +60,8 @@ class Store {
   void Pulse();
   // A command that no client can name.
   void Log(Opcode opcode, const Words& words);
+  // The next piece of the running import.
+  void Log(const ImportPiece& piece);
   // A configuration of the log.
   void ApplyGroup(const GroupRecord& own, const std::optional<GroupRecord>& child = {});
   void RaiseFeatureLevel(FeatureLevel level);
@@ -85,6 +88,14 @@ class Store {
   resp::Protocol protocol_ = resp::Protocol::kResp2;
   EnvelopeWriter writer_;
 };
+
+inline constexpr SlotRange kLowerHalf{0, 8191};  // with the tag {b}
+inline constexpr SlotRange kUpperHalf{8192, kLastHashSlot};
+
+// A shard with one member.
+GroupRecord ShardWith(uint64_t branch, uint64_t epoch, SlotRange slots);
+// As in a cluster that begins with two shards, or was restored onto them.
+void PlaceAsOneOfTwo(Store& store, uint64_t branch);
 
 // The commands in the stream for replicas, from an offset on.
 std::vector<Words> EffectsFrom(const Machine& machine, uint64_t offset);

@@ -8,7 +8,6 @@
 #include "store/command/opcode.h"
 #include "store/entry/import.h"
 #include "store/keyspace/function_libraries.h"
-#include "store/keyspace/group_state.h"
 #include "store/keyspace/import_state.h"
 #include "store/merge_shared.h"
 #include "tests/store/fixture.h"
@@ -22,12 +21,7 @@ constexpr const char* kImportedLibrary =
 class ImportingShard {
  public:
   ImportingShard(uint64_t branch, FeatureLevel level) : store_({}, level) {
-    const SlotRange slots = branch == 0 ? SlotRange{0, 8191} : SlotRange{8192, kLastHashSlot};
-    store_.ApplyGroup({.branch = Branch(branch),
-                       .epoch = 1,
-                       .slots = SlotSet::Of(slots),
-                       .members = {{NodeId(branch + 1), ""}}});
-    store_.Log(Opcode::kMergeShared, MergeCommand({}));
+    PlaceAsOneOfTwo(store_, branch);
     store_.Log(Opcode::kReplicaof, {"replicaof", "source", "6379"});
     BeginFullSync();
   }
@@ -51,11 +45,7 @@ class ImportingShard {
  private:
   void Apply(const ImportPiece& piece) {
     store_.Advance(1);
-    EnvelopeWriter writer;
-    piece.AddTo(writer, store_.machine().import().run, store_.machine().import().pieces);
-    EnvelopeReader reader(writer.Finish(0, 0));
-    for (EnvelopeCommand command; reader.Next(command);)
-      store_.Log(command.opcode, {command.args.begin(), command.args.end()});
+    store_.Log(piece);
   }
 
   Store store_;

@@ -228,11 +228,7 @@ class ImportedJson : public testing::Test {
     for (const Words& words : all)
       AppendImportStep(piece.steps, 0, 0,
                        std::vector<std::string_view>(words.begin(), words.end()));
-    EnvelopeWriter writer;
-    piece.AddTo(writer, store_.machine().import().run, 0);
-    EnvelopeReader reader(writer.Finish(0, 0));
-    for (EnvelopeCommand command; reader.Next(command);)
-      store_.Log(command.opcode, {command.args.begin(), command.args.end()});
+    store_.Log(piece);
     store_.Reload();
     return store_.machine().import().trouble;
   }

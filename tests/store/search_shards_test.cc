@@ -16,24 +16,10 @@
 namespace kvorum::store::search {
 namespace {
 
-constexpr SlotRange kLower{0, 8191};  // with the tag {b}
-constexpr SlotRange kUpper{8192, kLastHashSlot};
-
-GroupRecord ShardWith(uint64_t branch, uint64_t epoch, SlotRange slots) {
-  return {.branch = Branch(branch),
-          .epoch = epoch,
-          .slots = SlotSet::Of(slots),
-          .members = {{NodeId(branch + 1), ""}}};
+void BeginSplit(Store& store) {
+  store.ApplyGroup(ShardWith(0, 0, {}), ShardWith(1, 0, kUpperHalf));
 }
-
-void BeginSplit(Store& store) { store.ApplyGroup(ShardWith(0, 0, {}), ShardWith(1, 0, kUpper)); }
-void EndSplit(Store& store) { store.ApplyGroup(ShardWith(0, 1, kLower)); }
-
-// As in a cluster that begins with two shards, or was restored onto them.
-void Place(Store& store, uint64_t branch) {
-  store.ApplyGroup(ShardWith(branch, 1, branch == 0 ? kLower : kUpper));
-  store.Log(Opcode::kMergeShared, MergeCommand({}));
-}
+void EndSplit(Store& store) { store.ApplyGroup(ShardWith(0, 1, kLowerHalf)); }
 
 void Exchange(Store& a, Store& b) {
   a.Log(Opcode::kMergeShared, MergeCommand(b.machine().shared_changes()));
@@ -103,7 +89,7 @@ TEST(StampedIndexes, RandomChangesConverge) {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     Rng rng(seed);
     std::array<Store, 2> shards;
-    for (const uint64_t branch : {0U, 1U}) Place(shards[branch], branch);
+    for (const uint64_t branch : {0U, 1U}) PlaceAsOneOfTwo(shards[branch], branch);
     const auto name = [&rng] { return std::string(1, "abcd"[rng.Below(4)]); };
     for (int step = 0; step < 60; ++step) {
       Store& shard = shards[rng.Below(2)];
@@ -134,7 +120,7 @@ TEST(StampedIndexes, ABackupFromBeforeTheSplitBringsNoIndexBack) {
   present.RunLine("FT.CREATE new SCHEMA n TAG");
   BeginSplit(present);
   EndSplit(present);
-  Place(restored, 1);
+  PlaceAsOneOfTwo(restored, 1);
   Exchange(present, restored);
   for (Store* const store : {&present, &restored})
     EXPECT_EQ(DefinitionsOf(*store), "FT.CREATE new SCHEMA n TAG;");
@@ -147,10 +133,10 @@ TEST(StampedIndexes, ALaterStartDoesNotUndoAChangeInANewLayout) {
     store->RunLine("FT.CREATE gone SCHEMA n TAG");
     store->RunLine("FT.CREATE stays SCHEMA n TAG");
   }
-  Place(early, 0);
+  PlaceAsOneOfTwo(early, 0);
   early.RunLine("FT.DROPINDEX gone");
   late.Advance(1000);
-  Place(late, 1);
+  PlaceAsOneOfTwo(late, 1);
   const uint64_t serial = late.machine().search().all().at("stays").serial;
   Exchange(early, late);
   for (Store* const store : {&early, &late})
@@ -161,8 +147,8 @@ TEST(StampedIndexes, ALaterStartDoesNotUndoAChangeInANewLayout) {
 TEST(StampedIndexes, AShardBelowTheLevelKeepsThemForItsUpgrade) {
   Store newer;
   Store older({}, kModulesLevel - 1);
-  Place(newer, 0);
-  Place(older, 1);
+  PlaceAsOneOfTwo(newer, 0);
+  PlaceAsOneOfTwo(older, 1);
   newer.RunLine("FT.CREATE i SCHEMA n TAG");
   Exchange(newer, older);
   EXPECT_EQ(DefinitionsOf(older), "");
@@ -172,13 +158,13 @@ TEST(StampedIndexes, AShardBelowTheLevelKeepsThemForItsUpgrade) {
 
 TEST(StampedIndexes, AChangeNeedsAStamp) {
   Store store;
-  store.ApplyGroup(ShardWith(0, 1, kLower));
+  store.ApplyGroup(ShardWith(0, 1, kLowerHalf));
   EXPECT_TRUE(store.Bytes({"FT.CREATE", "i", "SCHEMA", "n", "TAG"}).starts_with("-TRYAGAIN"));
 }
 
 TEST(StampedIndexes, AFlushOfTheLastShardIsStamped) {
   Store store;
-  Place(store, 0);
+  PlaceAsOneOfTwo(store, 0);
   store.RunLine("FT.CREATE i SCHEMA n TAG");
   store.ApplyGroup(ShardWith(0, 2, {}));
   store.RunLine("FLUSHALL");
@@ -199,7 +185,7 @@ class SearchParts : public testing::Test {
     lower_.RunLine("FT.SEARCH i *");  // ends the first backfill
     upper_.RunLine("FT.CREATE i SCHEMA c TAG");
     upper_.RunLine("HSET {a} c other");
-    Place(upper_, 1);
+    PlaceAsOneOfTwo(upper_, 1);
     BeginSplit(lower_);
   }
 
