@@ -103,23 +103,41 @@ bool ReadLibrary(std::string_view text, resp::Reply& reply, FunctionLibrary& lib
 }
 
 // Cluster clients send FUNCTION to each shard themselves, and would get "already exists" if it
-// spread. So would an import from a server, which each shard reads at its own pace. That leaves the
-// forms for all shards, the steps of transactions and imported files.
-bool Spreads(Call& call) {
-  if (call.imports() && call.WritableKeyspace().import().from_server())
-    return call.feature_level() < kImportedFunctionsLevel;
-  return call.is_inner() || call.row().level >= kStampsLevel;
-}
-
+// spread. So only the forms for all shards and the steps of transactions get a stamp.
 void Install(Call& call, FunctionLibraries libraries, bool replaces_all) {
   Keyspace& keyspace = call.WritableKeyspace();
   const std::optional<Stamp> stamp = keyspace.NextStamp(SharedKind::kFunctions);
-  if (stamp && Spreads(call)) {
+  if (stamp && (call.is_inner() || call.row().level >= kStampsLevel)) {
     StampedItems& items = keyspace.shared_changes().of(SharedKind::kFunctions);
     if (replaces_all) items.Clear(*stamp);
     StampLibraries(replaces_all ? FunctionLibraries() : call.functions(), libraries, *stamp, items);
   }
   keyspace.functions() = std::move(libraries);
+}
+
+// Each shard reads a running server at its own pace, and also merges what the others have read. So
+// a shard's libraries can be ahead of the source's command, or behind it. The command must win.
+bool Overrules(Call& call) {
+  return call.imports() && call.WritableKeyspace().import().from_server() &&
+         call.feature_level() >= kImportedFunctionsLevel;
+}
+
+// Removes the libraries that have the name of `library`, or of one of its functions.
+void RemoveRivals(Call& call, const FunctionLibrary& library, FunctionLibraries& libraries) {
+  const auto remove = [&](const std::string& name) {
+    if (libraries.Remove(name)) call.Replicate({"FUNCTION", "DELETE", name});
+  };
+  remove(library.name);
+  for (const LibraryFunction& function : library.functions) {
+    if (const auto rival = libraries.Find(function.name).library) remove(rival->name);
+  }
+}
+
+// Returns an empty string, or the error.
+std::string RunAndOverrule(Call& call, FunctionLibraries& libraries, FunctionLibrary library) {
+  if (std::string error = LuaInterpreter::Get().RunLibrary(library); !error.empty()) return error;
+  RemoveRivals(call, library, libraries);
+  return libraries.Add(std::move(library), false);
 }
 
 // Returns an empty string, or the error.
@@ -157,7 +175,8 @@ void Load(Call& call) {
   LuaMeter::Begin();
   const LuaMeter::WorkLimit work(call.bounds().limits.work);
   FunctionLibraries libraries = call.functions();
-  const std::string error = RunAndAdd(libraries, std::move(library), replace);
+  const std::string error = Overrules(call) ? RunAndOverrule(call, libraries, std::move(library))
+                                            : RunAndAdd(libraries, std::move(library), replace);
   if (!error.empty()) return call.reply.Error(error);
   Install(call, std::move(libraries), /*replaces_all=*/false);
   call.ReplicateRequest();
@@ -166,7 +185,8 @@ void Load(Call& call) {
 
 void Delete(Call& call) {
   FunctionLibraries libraries = call.functions();
-  if (!libraries.Remove(call.Arg(2))) return call.reply.Error("ERR Library not found");
+  if (!libraries.Remove(call.Arg(2)))
+    return Overrules(call) ? call.reply.Ok() : call.reply.Error("ERR Library not found");
   Install(call, std::move(libraries), /*replaces_all=*/false);
   call.ReplicateRequest();
   call.reply.Ok();
@@ -272,6 +292,9 @@ void Restore(Call& call) {
   if (!ReadDump(call, bytes, restored)) return;
   FunctionLibraries libraries;
   if (policy != Policy::kFlush) libraries = call.functions();
+  if (Overrules(call)) {
+    for (const auto& [name, library] : restored.all()) RemoveRivals(call, *library, libraries);
+  }
   const std::string error = Join(libraries, restored, policy == Policy::kReplace);
   if (!error.empty()) return call.reply.Error(error);
   Install(call, std::move(libraries), policy == Policy::kFlush);
