@@ -162,7 +162,7 @@ inline constexpr FeatureLevel kScriptPagesLevel = 13;
 inline constexpr FeatureLevel kModulesLevel = 13;
 // Clusters with automatic node ids can have several shards.
 inline constexpr FeatureLevel kShardNumberLevel = 13;
-// Functions that a shard imports from a running server do not spread to other shards.
+// A change of functions that is imported from a running server replaces conflicting libraries.
 inline constexpr FeatureLevel kImportedFunctionsLevel = 13;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
