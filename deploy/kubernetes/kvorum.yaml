@@ -97,7 +97,7 @@ spec:
             matchExpressions: [{key: kvorum-shard, operator: DoesNotExist}]
       containers:
         - name: kvorum
-          image: "kvorum:0.8.0"
+          image: "kvorum:0.9.0"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false

@@ -5,11 +5,11 @@
 
 namespace kvorum::server {
 
-inline constexpr std::string_view kVersion = "0.8.0";
+inline constexpr std::string_view kVersion = "0.9.0";
 // The Redis release whose commands are offered. Clients choose by it which commands to use.
 inline constexpr std::string_view kRedisVersion = "7.4.0";
 
-// "0.8.0+c9944c7a01b2", for --version and the log of a start. Replies and metrics have the number
+// "0.9.0+c9944c7a01b2", for --version and the log of a start. Replies and metrics have the number
 // alone.
 std::string_view VersionWithCommit();
 
