@@ -104,8 +104,8 @@ function(kvorum_compile_quickly name)
      OR NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     return()
   endif()
-  set_target_properties(${name} PROPERTIES DISABLE_PRECOMPILE_HEADERS ON
-    CXX_COMPILER_LAUNCHER "env;CCACHE_COMPILER=${KVORUM_QUICK_CXX};${CMAKE_CXX_COMPILER_LAUNCHER}")
+  kvorum_ccache_launcher(launcher "${KVORUM_QUICK_CXX}" Clang)
+  set_target_properties(${name} PROPERTIES DISABLE_PRECOMPILE_HEADERS ON CXX_COMPILER_LAUNCHER "${launcher}")
   target_compile_options(${name} PRIVATE --gcc-install-dir=${KVORUM_GCC_FOLDER} -O0
     -Wno-unknown-warning-option -Wno-unused-command-line-argument -Wno-deprecated-declarations)
 endfunction()
