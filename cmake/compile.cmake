@@ -154,14 +154,6 @@ function(kvorum_program name)
   kvorum_reuse_headers(${name} kvorum_common_headers)
 endfunction()
 
-# kvorum_knows_source_dir(<source> ...): these sources of the present folder read files of the
-# repository, and find it by KVORUM_SOURCE_DIR. No other compile command names the folder, so a
-# compiler cache serves all clones.
-function(kvorum_knows_source_dir)
-  set_source_files_properties(${ARGN} PROPERTIES
-    COMPILE_DEFINITIONS KVORUM_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
-endfunction()
-
 # kvorum_cpu_bound(<test> ...): each of these tests keeps a core busy. The scripts give ctest three
 # slots for each core, because most tests with real processes only wait.
 function(kvorum_cpu_bound)
@@ -200,7 +192,7 @@ function(kvorum_test name)
   cmake_parse_arguments(ARG "" "" "SOURCES;LINK;LABELS;PRECOMPILED" ${ARGN})
   add_executable(${name} ${ARG_SOURCES})
   kvorum_units(${name} ${ARG_SOURCES})
-  target_link_libraries(${name} PRIVATE ${ARG_LINK} GTest::gtest GTest::gtest_main)
+  target_link_libraries(${name} PRIVATE ${ARG_LINK} kvorum_test_paths GTest::gtest GTest::gtest_main)
   kvorum_optimize_less(${name})
   kvorum_compile_quickly(${name})
   if(ARG_PRECOMPILED)

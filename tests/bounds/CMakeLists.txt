@@ -2,6 +2,5 @@
 kvorum_test(bounds_test
   SOURCES allocations.cc bounded_pair.cc calls.cc events_test.cc generated_test.cc
   LINK kvorum_store_fixture)
-kvorum_knows_source_dir(generated_test.cc)
 target_link_options(bounds_test PRIVATE
   LINKER:--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=aligned_alloc,--wrap=free)

@@ -9,6 +9,7 @@
 
 #include "store/command/families.h"
 #include "store/lua/lua_region.h"
+#include "tests/base/paths.h"
 #include "tests/bounds/bounded_pair.h"
 #include "tests/bounds/calls.h"
 
@@ -43,7 +44,7 @@ struct Totals {
 
 void CompareWithGolden(const std::string& prefix, const std::map<std::string, Totals>& found) {
   const std::string path =
-      KVORUM_SOURCE_DIR "/tests/bounds/level-" + std::to_string(kBoundsLevel) + ".golden";
+      SourcePath("tests/bounds/level-" + std::to_string(kBoundsLevel) + ".golden");
   std::map<std::string, std::string> golden;
   std::ifstream file(path);
   for (std::string name, line; file >> name >> std::ws && std::getline(file, line);)

@@ -10,7 +10,6 @@ kvorum_library(chaos COLD
   SOURCES aftermath.cc arena.cc client.cc history_file.cc load.cc nemesis.cc power_loss.cc proxy.cc
     recorder.cc
   LINK kvorum_test_cluster kvorum_check kvorum_base kvorum_asio)
-target_compile_definitions(kvorum_chaos PRIVATE KVORUM_CHAOS_DISK="$<TARGET_FILE:kvorum_chaos_disk>")
 add_dependencies(kvorum_chaos kvorum_chaos_disk)
 
 kvorum_program(kvorum-chaos COLD SOURCES campaign.cc main.cc LINK kvorum_chaos)

@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "tests/base/paths.h"
 
 namespace kvorum::chaos {
 namespace {
@@ -66,7 +67,7 @@ void Arena::MakeDisk(int node) {
   close(fd);
   KV_CHECK(page != MAP_FAILED);
   disks_[node] = static_cast<DiskControl*>(page);
-  cluster_.SetEnvironment(node, {std::string("LD_PRELOAD=") + KVORUM_CHAOS_DISK,
+  cluster_.SetEnvironment(node, {"LD_PRELOAD=" + BuiltPath("libkvorum_chaos_disk.so"),
                                  std::string(kControlVariable) + "=" + path,
                                  std::string(kRootVariable) + "=" + cluster_.DataOf(node),
                                  std::string(kJournalVariable) + "=" + JournalOf(node)});

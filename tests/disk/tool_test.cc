@@ -11,6 +11,7 @@
 
 #include "disk/inspect.h"
 #include "disk/snapshot_store.h"
+#include "tests/base/paths.h"
 #include "tests/disk/log_model.h"
 
 namespace kvorum::disk {
@@ -102,7 +103,7 @@ class Script {
 };
 
 TEST(Tool, Scripts) {
-  const std::filesystem::path dir = std::string(KVORUM_SOURCE_DIR) + "/tests/scripts/disk";
+  const std::filesystem::path dir = SourcePath("tests/scripts/disk");
   int scripts = 0;
   for (const auto& file : std::filesystem::directory_iterator(dir)) {
     std::ifstream in(file.path());

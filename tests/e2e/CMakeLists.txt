@@ -1,8 +1,7 @@
 # Real processes. Each test starts what it needs on free ports, and ends it.
 kvorum_library(test_cluster COLD
   SOURCES load.cc test_cluster.cc
-  LINK PkgConfig::HIREDIS GTest::gtest Threads::Threads)
-target_compile_definitions(kvorum_test_cluster PRIVATE KVORUM_SERVER="$<TARGET_FILE:kvorum-server>")
+  LINK kvorum_test_paths PkgConfig::HIREDIS GTest::gtest Threads::Threads)
 add_dependencies(kvorum_test_cluster kvorum-server)
 
 kvorum_test(durability_test SOURCES durability_test.cc LINK kvorum_test_cluster LABELS e2e)
@@ -127,15 +126,12 @@ set_property(TEST ${extended} APPEND PROPERTY LABELS extended)
 
 # Preloaded by kvorum_slow.py, which looks for it beside the server.
 add_library(kvorum_slow_disk MODULE slow_disk.cc)
-set_target_properties(kvorum_slow_disk PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 add_dependencies(kvorum-server kvorum_slow_disk)
 
 # Preloaded by thread_limit_test.py.
 add_library(kvorum_thread_limit MODULE thread_limit.cc)
-set_target_properties(kvorum_thread_limit PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 add_dependencies(kvorum-server kvorum_thread_limit)
 
 # Preloaded by mixed_expiry_test.py.
 add_library(kvorum_late_clock MODULE late_clock.cc)
-set_target_properties(kvorum_late_clock PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 add_dependencies(kvorum-server kvorum_late_clock)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tests/e2e/test_cluster.h"
+#include "tests/base/paths.h"
 
 #include <fcntl.h>
 #include <gtest/gtest.h>
@@ -132,7 +133,7 @@ bool WaitFor(const std::function<bool()>& condition, std::chrono::milliseconds p
 }
 
 TestCluster::TestCluster(int nodes, std::vector<std::string> extra_arguments)
-    : nodes_(nodes), extra_(std::move(extra_arguments)), server_(KVORUM_SERVER) {
+    : nodes_(nodes), extra_(std::move(extra_arguments)), server_(BuiltPath("kvorum-server")) {
   std::string pattern = (std::filesystem::temp_directory_path() / "kvorum-e2e-XXXXXX").string();
   folder_ = mkdtemp(pattern.data());
   FreePorts free;

@@ -6,13 +6,10 @@ target_compile_options(kvorum_judge_clock PRIVATE -Wall -Wextra -Werror)
 
 kvorum_library(judge_generator COLD
   SOURCES arguments.cc release.cc reply.cc syntax.cc table.cc
-  LINK kvorum_store_fixture)
+  LINK kvorum_store_fixture kvorum_test_paths)
 kvorum_program(kvorum-judge COLD
   SOURCES effects.cc judge.cc main.cc print.cc redis.cc migration.cc scripts.cc
   LINK kvorum_judge_generator)
-kvorum_knows_source_dir(main.cc)
-set_source_files_properties(redis.cc PROPERTIES
-  COMPILE_DEFINITIONS KVORUM_JUDGE_SHIM="$<TARGET_FILE:kvorum_judge_clock>")
 add_dependencies(kvorum-judge kvorum_judge_clock)
 
 add_test(NAME judge_scripts COMMAND kvorum-judge --scripts)
@@ -30,7 +27,6 @@ kvorum_test(shortcuts_test
           shortcuts_test.cc
   LINK kvorum_commands kvorum_memory_files kvorum_judge_generator
   LABELS extended)
-kvorum_knows_source_dir(shortcut_twins.cc shortcuts_test.cc)
 
 kvorum_program(kvorum-costs COLD SOURCES costs.cc ../server/node_fixture.cc
   LINK kvorum_commands kvorum_tool kvorum_memory_files GTest::gtest)

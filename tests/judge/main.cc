@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "store/command/families.h"
+#include "tests/base/paths.h"
 #include "tests/judge/effects.h"
 #include "tests/judge/judge.h"
 #include "tests/judge/migration.h"
@@ -119,7 +120,7 @@ void ReportEffects(Redis& redis, uint64_t seed, Sequence sequence) {
 }
 
 size_t JudgeScripts(Judge& judge, const Table& table, const Differences& differences) {
-  const std::string folder = std::string(KVORUM_SOURCE_DIR) + "/tests/scripts/store";
+  const std::string folder = SourcePath("tests/scripts/store");
   size_t found = 0;
   for (Script& script : LoadScripts(folder, table, differences)) {
     while (const auto difference = judge.Compare(script.sequence)) {
@@ -167,7 +168,7 @@ int Main(int argc, char** argv) {
     return options.server.empty() ? kSkipped : 2;
   }
   std::cout << "beside " << release->Name() << "\n";
-  const std::string folder = std::string(KVORUM_SOURCE_DIR) + "/tests/judge";
+  const std::string folder = SourcePath("tests/judge");
   const Differences differences =
       options.unfiltered ? Differences() : Differences(folder + "/differences.txt", *release);
   Table table(folder + "/commands");

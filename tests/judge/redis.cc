@@ -17,6 +17,7 @@
 #include <thread>
 
 #include "base/check.h"
+#include "tests/base/paths.h"
 #include "tests/judge/clock.h"
 
 namespace kvorum::judge {
@@ -57,7 +58,7 @@ Redis::Redis(const std::string& program) {
   pid_ = fork();
   KV_CHECK(pid_ >= 0);
   if (pid_ == 0) {
-    setenv("LD_PRELOAD", KVORUM_JUDGE_SHIM, 1);
+    setenv("LD_PRELOAD", BuiltPath("libkvorum_judge_clock.so").c_str(), 1);
     setenv("LC_ALL", "C", 1);  // Lua and SORT compare texts by the locale
     setenv(kClockVariable, (folder_ + "/clock").c_str(), 1);
     execlp(program.c_str(), program.c_str(), "--port", "0", "--unixsocket", socket.c_str(),

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "tests/base/environment.h"
+#include "tests/base/paths.h"
 
 namespace kvorum::judge {
 namespace {
@@ -24,7 +25,7 @@ std::vector<uint64_t> ShortcutSeeds(uint64_t stride) {
 }
 
 bool ManualSays(std::string_view page, std::string_view phrase) {
-  std::ifstream file(std::string(KVORUM_SOURCE_DIR) + "/docs/" + std::string(page));
+  std::ifstream file(SourcePath("docs/" + std::string(page)));
   std::string text;
   for (std::string word; file >> word;) text += word + " ";
   return text.find(phrase) != std::string::npos;

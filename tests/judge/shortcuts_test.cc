@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <map>
 
+#include "tests/base/paths.h"
 #include "tests/judge/shortcut_requests.h"
 #include "tests/judge/table.h"
 
@@ -108,7 +109,7 @@ TEST(Shortcuts, TheManualNamesTheToleratedDifferences) {
 }
 
 TEST(Shortcuts, RepliesEventsAndStateAreThoseOfTheLog) {
-  const Table table(std::string(KVORUM_SOURCE_DIR) + "/tests/judge/commands");
+  const Table table(SourcePath("tests/judge/commands"));
   const std::vector<uint64_t> seeds = ShortcutSeeds();
   std::map<Form, size_t> unlogged;
   for (const uint64_t seed : seeds) {

@@ -2,4 +2,3 @@ kvorum_test(raft_test
   SOURCES codec_test.cc group_test.cc lateness_test.cc log_test.cc progress_test.cc script_test.cc
     timeout_test.cc trace_cluster.cc uncertain_tail_test.cc
   LINK kvorum_raft)
-kvorum_knows_source_dir(script_test.cc)

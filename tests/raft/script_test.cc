@@ -17,6 +17,7 @@
 #include <map>
 #include <sstream>
 
+#include "tests/base/paths.h"
 #include "tests/raft/trace_cluster.h"
 
 namespace kvorum::raft {
@@ -202,9 +203,7 @@ std::vector<Block> Parse(const std::filesystem::path& path) {
   return blocks;
 }
 
-std::filesystem::path Folder() {
-  return std::filesystem::path(KVORUM_SOURCE_DIR) / "tests/scripts/raft";
-}
+std::filesystem::path Folder() { return SourcePath("tests/scripts/raft"); }
 
 std::vector<std::string> Names() {
   std::vector<std::string> names;

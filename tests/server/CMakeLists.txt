@@ -34,6 +34,5 @@ kvorum_test(haproxy_file_test SOURCES haproxy_file_test.cc LINK kvorum_tool)
 kvorum_test(file_edits_test
   SOURCES file_cluster.cc file_edits_model_test.cc file_edits_test.cc warm_up_test.cc node_fixture.cc
   LINK kvorum_commands kvorum_tool kvorum_memory_files)
-kvorum_knows_source_dir(configuration_page_test.cc script_test.cc users_test.cc)
 set_property(TEST file_edits_test full_shard_test neighbours_test rebalance_plan_test
   restore_simulation_test APPEND PROPERTY LABELS extended)

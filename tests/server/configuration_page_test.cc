@@ -15,6 +15,7 @@
 #include "absl/strings/numbers.h"
 #include "resp/format.h"
 #include "server/config/directives.h"
+#include "tests/base/paths.h"
 
 namespace kvorum::server {
 namespace {
@@ -106,7 +107,7 @@ std::string Tables() {
 
 TEST(ConfigurationPage, SaysWhatBecomesOfEachDirective) {
   const std::string table = Tables();
-  const std::string path = KVORUM_SOURCE_DIR "/docs/configuration.md";
+  const std::string path = SourcePath("docs/configuration.md");
   std::stringstream page;
   page << std::ifstream(path).rdbuf();
   const size_t begin = page.str().find(kTableBegins);

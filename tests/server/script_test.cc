@@ -25,6 +25,7 @@
 #include <vector>
 
 #include "resp/quoted.h"
+#include "tests/base/paths.h"
 #include "tests/server/node_fixture.h"
 
 namespace kvorum::server {
@@ -140,7 +141,7 @@ class Script {
 
 TEST(ServerScripts, RepliesAreAsWritten) {
   const bool rewrite = std::getenv("KVORUM_REWRITE") != nullptr;
-  const std::filesystem::path folder = std::string(KVORUM_SOURCE_DIR) + "/tests/scripts/server";
+  const std::filesystem::path folder = SourcePath("tests/scripts/server");
   std::vector<std::filesystem::path> scripts;
   for (const auto& entry : std::filesystem::directory_iterator(folder)) {
     if (entry.path().extension() == ".txt") scripts.push_back(entry.path());

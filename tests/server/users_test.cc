@@ -7,6 +7,7 @@
 
 #include "store/command/description.h"
 #include "store/command/keys.h"
+#include "tests/base/paths.h"
 #include "tests/server/three_nodes.h"
 
 namespace kvorum::server {
@@ -239,7 +240,7 @@ TEST(Rights, AreThoseOfTheGoldenFile) {
     lines += RightsLine(*row);
     for (const store::CommandRow& below : row->subcommands()) lines += RightsLine(below);
   }
-  const std::string path = KVORUM_SOURCE_DIR "/tests/server/rights.golden";
+  const std::string path = SourcePath("tests/server/rights.golden");
   if (std::getenv("KVORUM_REWRITE") != nullptr) std::ofstream(path) << lines;
   std::stringstream golden;
   golden << std::ifstream(path).rdbuf();

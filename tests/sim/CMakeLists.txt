@@ -26,10 +26,8 @@ kvorum_library(simulator
     kvorum_memory_files
     kvorum_model
     kvorum_server
+    kvorum_test_paths
   PRECOMPILED <tests/sim/world.h>)
-
-set_source_files_properties(course.cc PROPERTIES COMPILE_DEFINITIONS
-  KVORUM_COURSE_FILE="${CMAKE_CURRENT_SOURCE_DIR}/cs3700-scenarios.csv")
 
 # No test runs the scenarios under a sanitizer, so such a build leaves them out unless it is asked.
 string(COMPARE EQUAL "${KVORUM_SANITIZE}" "" unsanitized)

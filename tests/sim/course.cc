@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "tests/base/paths.h"
 #include "tests/sim/lab.h"
 
 namespace kvorum::sim {
@@ -51,7 +52,7 @@ std::vector<double> Tiers(const std::string& text) {
 }
 
 std::vector<Config> Load() {
-  std::ifstream file(KVORUM_COURSE_FILE);
+  std::ifstream file(SourcePath("tests/sim/cs3700-scenarios.csv"));
   std::vector<Config> configs;
   std::string line;
   std::getline(file, line);  // the names of the columns

@@ -74,4 +74,3 @@ kvorum_test(store_test
   LINK
     kvorum_store_fixture
     ${cjson_library})
-kvorum_knows_source_dir(command_test.cc same_on_every_cpu_test.cc script_test.cc)

@@ -12,6 +12,7 @@
 #include "store/command/description.h"
 #include "store/command/families.h"
 #include "store/command/keys.h"
+#include "tests/base/paths.h"
 #include "tests/store/printable.h"
 
 namespace kvorum::store {
@@ -28,7 +29,7 @@ std::string Error(const Views& argv) {
 
 // A number in the log must mean the same command for ever.
 TEST(Commands, OpcodesAreGolden) {
-  std::ifstream file(std::string(KVORUM_SOURCE_DIR) + "/tests/store/opcodes.golden");
+  std::ifstream file(SourcePath("tests/store/opcodes.golden"));
   uint16_t number = 0;
   std::string name;
   uint16_t expected = 1;

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "base/crc32c.h"
+#include "tests/base/paths.h"
 #include "tests/store/fixture.h"
 
 namespace kvorum::store {
@@ -16,7 +17,7 @@ namespace {
 
 std::string ReadSource(const std::string& path) {
   std::stringstream text;
-  text << std::ifstream(KVORUM_SOURCE_DIR "/" + path).rdbuf();
+  text << std::ifstream(SourcePath(path)).rdbuf();
   return text.str();
 }
 
@@ -39,7 +40,7 @@ TEST(SameOnEveryCpu, EveryLuaFunctionWithEdgeValues) {
     found += name + " " + std::to_string(Crc32c(0, lines)) + "\n";
   }
   if (std::getenv("KVORUM_REWRITE") != nullptr) {
-    std::ofstream(KVORUM_SOURCE_DIR "/tests/cross/edges.golden") << found;
+    std::ofstream(SourcePath("tests/cross/edges.golden")) << found;
   }
   EXPECT_EQ(found, ReadSource("tests/cross/edges.golden"));
 }

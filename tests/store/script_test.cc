@@ -26,6 +26,7 @@
 #include <string>
 #include <vector>
 
+#include "tests/base/paths.h"
 #include "tests/store/fixture.h"
 
 namespace kvorum::store {
@@ -88,7 +89,7 @@ std::string Rewrite(std::istream& in) {
 
 std::vector<std::filesystem::path> Scripts() {
   std::vector<std::filesystem::path> paths;
-  const std::filesystem::path folder = std::string(KVORUM_SOURCE_DIR) + "/tests/scripts/store";
+  const std::filesystem::path folder = SourcePath("tests/scripts/store");
   for (const auto& entry : std::filesystem::directory_iterator(folder)) {
     if (entry.path().extension() == ".txt") paths.push_back(entry.path());
   }
