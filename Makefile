@@ -55,7 +55,7 @@ test-all:       ## make test, the remaining seeds and the extended tests
 precheck:       ## format, source rules, lint of new code and generated pages: SINCE=commit
 	@scripts/precheck $(SINCE)
 
-ci:             ## what CI runs; only some of its steps: STEPS="static test extended asan distribution"
+ci:             ## what CI runs; only some of its steps: STEPS="static test extended asan"
 	@scripts/ci $(STEPS)
 
 format:         ## format the tracked C++ files with clang-format

@@ -10,7 +10,7 @@ import unittest
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-STEPS = ("static-checks", "make", "build-released", "test", "sanitize", "build")
+STEPS = ("static-checks", "make", "build-released", "test", "sanitize")
 
 
 class Repository(unittest.TestCase):
@@ -78,7 +78,7 @@ class Ci(Repository):
     def test_an_unknown_step_runs_nothing(self):
         done = self.run_ci("test", "chaos")
         self.assertEqual((done.returncode, self.calls()), (1, []))
-        self.assertIn("static test extended asan distribution", done.stdout)
+        self.assertIn("static test extended asan", done.stdout)
 
 
 def with_cause(page):
