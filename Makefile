@@ -4,7 +4,7 @@
 .DEFAULT_GOAL := help
 .PHONY: help help-tests help-bench build optimized install package docs cluster cluster-stop check precheck test test-all released ci qualify format lint asan asan-all tsan monitoring chaos-scenarios bench bench-check bench-turns bench-production bench-large bench-size bench-cache bench-full bench-soak bench-types bench-commands bench-members bench-groups bench-prices bench-frameworks bench-distance bench-neighbours bench-tls bench-page cross power-loss deploy-test failover compat redis-suite campaign mutants fuzz chaos clean
 # These variables are for the scripts: sizes of campaign, mutants, fuzz and chaos.
-export SEEDS FIRST SCENARIOS COURSE CLIENTS STARTS SHORTCUTS COSTS NEIGHBOURS DISKS PODS FUZZ CHAOS CHAOS_SEED
+export SEEDS FIRST SCENARIOS COURSE CLIENTS STARTS SHORTCUTS COSTS NEIGHBOURS DISKS PODS SEARCH FUZZ CHAOS CHAOS_SEED
 .NOTPARALLEL:
 
 # Lists the targets whose comment begins with this mark.
@@ -183,7 +183,7 @@ redis-suite:    ##tests run Redis's test suite against Kvorum; downloads the dis
 	@scripts/build release kvorum-server
 	@python3 tests/compat/redis_suite.py --server build/release/bin/kvorum-server
 
-campaign:       ##tests long run of simulation, differential tests, fuzzing and chaos: SEEDS=100000 SCENARIOS=200 COURSE=200 CLIENTS=300 STARTS=10 SHORTCUTS=3000 COSTS=60 NEIGHBOURS=100 DISKS=300 PODS=300 FUZZ=0.1 CHAOS=600; 0 skips one, ONLY=groups selects one
+campaign:       ##tests long run of simulation, differential tests, fuzzing and chaos: SEEDS=100000 SCENARIOS=200 COURSE=200 CLIENTS=300 STARTS=10 SHORTCUTS=3000 COSTS=60 NEIGHBOURS=100 DISKS=300 PODS=300 SEARCH=200 FUZZ=0.1 CHAOS=600; 0 skips one, ONLY=groups selects one
 	@scripts/campaign $(ONLY)
 
 mutants:        ##tests mutation testing: the tests must find each bug in SEEDS=2000; select: ONLY=id,id

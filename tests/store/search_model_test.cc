@@ -11,6 +11,7 @@
 #include "store/command/families.h"
 #include "store/command/opcode.h"
 #include "store/search/engine.h"
+#include "tests/base/environment.h"
 #include "tests/store/fixture.h"
 
 namespace kvorum::store::search_model {
@@ -341,11 +342,11 @@ class SearchRun {
 };
 
 TEST(SearchModel, EachReplyIsThatOfAPlainScanAtOneMoment) {
-  const char* const wanted = std::getenv("SEARCH_SEEDS");
-  const uint64_t seeds = wanted == nullptr ? 6 : std::stoull(wanted);
+  const uint64_t first = NumberFromEnvironment("SEARCH_FIRST", 1);
+  const uint64_t seeds = NumberFromEnvironment("SEARCH_SEEDS", 6);
   constexpr size_t kQuestions = 150;
   size_t interrupted = 0;
-  for (uint64_t seed = 1; seed <= seeds && !HasFailure(); ++seed) {
+  for (uint64_t seed = first; seed < first + seeds && !HasFailure(); ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     SearchRun run(seed);
     run.Run(kQuestions);

@@ -107,7 +107,7 @@ class Qualify(Repository):
 
     def test_failed_and_skipped_checks_are_no_pass_and_run_again(self):
         code, ran, results = self.qualify(cases="tsan) exit 1;; compat) echo 'OK (skipped=2)';;")
-        self.assertEqual((code, len(ran), results), (1, 25, {"tsan": "FAILED", "compat": "skipped cases"}))
+        self.assertEqual((code, len(ran), results), (1, 26, {"tsan": "FAILED", "compat": "skipped cases"}))
         self.commit("fix")
         self.assertEqual(self.qualify(), (1, ["compat", "tsan"], {"tsan": "NO CAUSE"}))
         self.commit_page(with_cause)
