@@ -9,6 +9,7 @@ The same holds for shards, backups and archives. A Raft log must replay to the d
 Only the tests that run a released program need `make released`.
 """
 import json
+import lzma
 import os
 import shutil
 import subprocess
@@ -32,9 +33,9 @@ WITH_TOOL = [commit for commit, level in COMMITS.items() if level >= TOOL_LEVEL]
 class Data(Cluster):
     """The nodes of an archive, on other ports."""
 
-    def __init__(self, archive, folder, *options):
+    def __init__(self, archive, folder, *options, start=True):
         shutil.unpack_archive(archive, folder)
-        super().__init__(SERVER, nodes=len(os.listdir(folder)), folder=folder, options=options)
+        super().__init__(SERVER, nodes=len(os.listdir(folder)), folder=folder, options=options, start=start)
 
     def level(self, number):
         with self.client(number) as client:
@@ -66,6 +67,23 @@ class ReleasedData(unittest.TestCase):
                 wait_until(lambda: settled(1) and settled(2), "both shards at the newest level")
                 for number in cluster.nodes:
                     self.check(cluster.client(number, proxy=True), archive + ".json")
+
+    def test_documents_filters_and_indexes(self):
+        def as_text(reply):
+            if isinstance(reply, list):
+                return list(map(as_text, reply))
+            return reply.decode() if isinstance(reply, bytes) else reply
+        fixtures = FIXTURES / "0d336ee"
+        reads, replies = zip(*json.loads(lzma.decompress((fixtures / "modules.json.xz").read_bytes())), strict=True)
+        with Data(fixtures / "modules.tar.xz", self.folder, start=False) as cluster:
+            cluster.nodes[1].dir = os.path.join(self.folder, "modules")
+            for level in COMMITS["0d336ee"], LEVEL:
+                cluster.start(1, "--feature-level-max", str(level))
+                cluster.wait_for_leader()
+                wait_until(lambda level=level: cluster.level(1) == level, f"feature level {level}")
+                with cluster.client(1) as client:
+                    self.assertEqual(as_text(client.pipeline(reads)), list(replies))
+                self.assertEqual(cluster.terminate(1), 0)
 
     def test_a_backup_and_an_archive(self):
         tool = os.path.join(os.path.dirname(SERVER), "kvorum-tool")

@@ -174,5 +174,9 @@ class LikeRelease06(LikeTheNewestRelease):
     commit = "8ebda99"
 
 
+class LikeRelease07(LikeTheNewestRelease):
+    commit = "c117069"
+
+
 if __name__ == "__main__":
     unittest.main(verbosity=2)

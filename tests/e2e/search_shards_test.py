@@ -17,13 +17,13 @@ from pathlib import Path
 
 from kvorum_cluster import Node, ReplyError, wait_until
 from kvorum_groups import Groups
-from kvorum_releases import NEWEST
 from released_programs import released_program
 
 SERVER = os.path.abspath(sys.argv.pop(1))
 CREATE = ("FT.CREATE", "i", "PREFIX", 1, "d:", "SCHEMA", "t", "TEXT", "c", "TAG", "n", "NUMERIC",
           "v", "VECTOR", "FLAT", 6, "TYPE", "FLOAT32", "DIM", 2, "DISTANCE_METRIC", "L2")
 DOCUMENTS = 6000
+WITHOUT_SEARCH = "c117069"  # the last release that lacks it
 QUERIES = (
     ("FT.SEARCH", "i", "word @c:{c1}", "SORTBY", "n", "DESC", "LIMIT", 100, 20),
     ("FT.SEARCH", "alias", "*=>[KNN 30 @v $q]", "PARAMS", 2, "q", struct.pack("<2f", 7, 7), "SORTBY", "n",
@@ -180,10 +180,10 @@ class SearchInShards(unittest.TestCase):
             self.check_all_nodes(cluster)
             cluster.kill_all()
 
-    def test_a_shard_of_the_last_release_keeps_the_definitions_for_its_upgrade(self):
+    def test_a_shard_of_an_older_release_keeps_the_definitions_for_its_upgrade(self):
         cluster = self.enterContext(Groups(SERVER, first=2, size=1, start=False))
         cluster.start(1)
-        cluster.server = released_program(NEWEST, "kvorum-server", self.folder)
+        cluster.server = released_program(WITHOUT_SEARCH, "kvorum-server", self.folder)
         cluster.start(2)
         cluster.settle(2)
         eventually(lambda: cluster.ask(1, "HSET", "d:a", "n", 1, proxy=True), "a key")
@@ -196,8 +196,9 @@ class SearchInShards(unittest.TestCase):
         eventually(lambda: cluster.ask(1, "CONFIG", "SET", "builtin-modules", "yes"), "the modules")
         eventually(lambda: cluster.ask(2, "FT.SEARCH", "i", "*", "LIMIT", 0, 0) == [1], "the key")
 
-    def test_a_shard_from_a_backup_of_the_last_release_searches(self):
-        cluster = self.enterContext(Groups(released_program(NEWEST, "kvorum-server", self.folder), first=2, size=1))
+    def test_a_shard_from_a_backup_of_an_older_release_searches(self):
+        old = released_program(WITHOUT_SEARCH, "kvorum-server", self.folder)
+        cluster = self.enterContext(Groups(old, first=2, size=1))
         cluster.settle(2)
         for n in range(20):
             eventually(lambda n=n: cluster.ask(1, "HSET", f"d:{n}", "n", n, proxy=True), "a key")

@@ -27,8 +27,7 @@ TRANSIENT = ("TRYAGAIN", "CLUSTERDOWN", "INDOUBT", "LOADING")
 
 class MixedShards(Groups):
     def __init__(self, program):
-        # A busy machine must not move the leaders.
-        super().__init__(program, first=2, options=("--election-timeout", 1000))
+        super().__init__(program, first=2)
         self.programs = dict.fromkeys(self.nodes, program)
 
     def start(self, number, *more):
@@ -195,6 +194,10 @@ class FromRelease06(ShardedUpgrade, unittest.TestCase):
 
 class FromRelease07(ShardedUpgrade, unittest.TestCase):
     commit = "c117069"
+
+
+class FromRelease08(ShardedUpgrade, unittest.TestCase):
+    commit = "0d336ee"
 
 
 if __name__ == "__main__":

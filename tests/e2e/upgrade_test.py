@@ -406,6 +406,10 @@ class FromRelease07(FromRelease06):
     commit = "c117069"
 
 
+class FromRelease08(FromRelease06):
+    commit = "0d336ee"
+
+
 if __name__ == "__main__":
     NEW = os.path.abspath(sys.argv.pop(1))
     unittest.main(verbosity=2)
