@@ -23,13 +23,11 @@ get_property(tests DIRECTORY PROPERTY TESTS)
 set_tests_properties(${tests} PROPERTIES SKIP_RETURN_CODE 77)
 
 kvorum_test(shortcuts_test
-  SOURCES ../server/node_fixture.cc shortcut_inputs_test.cc shortcut_requests.cc shortcut_twins.cc
-          shortcuts_test.cc
-  LINK kvorum_commands kvorum_memory_files kvorum_judge_generator
+  SOURCES shortcut_inputs_test.cc shortcut_requests.cc shortcut_twins.cc shortcuts_test.cc
+  LINK kvorum_node_fixture kvorum_commands kvorum_judge_generator
   LABELS extended)
 
-kvorum_program(kvorum-costs COLD SOURCES costs.cc ../server/node_fixture.cc
-  LINK kvorum_commands kvorum_tool kvorum_memory_files GTest::gtest)
+kvorum_program(kvorum-costs COLD SOURCES costs.cc LINK kvorum_node_fixture kvorum_commands kvorum_tool)
 kvorum_compile_quickly(kvorum-costs)
 add_test(NAME judge_costs COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/costs_test.py
   $<TARGET_FILE:kvorum-costs>)

@@ -1,3 +1,6 @@
+kvorum_library(node_fixture COLD SOURCES node_fixture.cc LINK kvorum_server kvorum_memory_files GTest::gtest)
+kvorum_compile_quickly(kvorum_node_fixture)
+
 kvorum_test(server_test
   SOURCES
     bad_inputs_test.cc boot_test.cc busy_test.cc carried_test.cc config_change_test.cc
@@ -6,7 +9,7 @@ kvorum_test(server_test
     founding_test.cc membership_test.cc startup_test.cc group_test.cc
     io_threads_test.cc local_commands_test.cc
     local_networks_test.cc log_lines_test.cc machine_memory_test.cc
-    monitor_test.cc node_fixture.cc old_data_test.cc peer_handshake_test.cc peer_place_test.cc
+    monitor_test.cc old_data_test.cc peer_handshake_test.cc peer_place_test.cc
     peer_channel_test.cc peer_wire_test.cc pipeline_test.cc profiler_test.cc pubsub_test.cc
     reactor_watch_test.cc reading_scripts_test.cc
     redis_config_test.cc script_test.cc secrets_test.cc sentinel_test.cc time_test.cc
@@ -21,18 +24,26 @@ kvorum_test(server_test
     full_disk_test.cc
     service_dir_test.cc waiter_order_test.cc follower_clients_test.cc audit_log_test.cc
     save_test.cc scheduling_test.cc socket_budget_test.cc tls_session_test.cc
-  LINK kvorum_server kvorum_tool kvorum_memory_files
+  LINK kvorum_node_fixture kvorum_tool
   PRECOMPILED <tests/server/node_fixture.h>)
-kvorum_test(restore_simulation_test SOURCES node_fixture.cc restore_simulation_test.cc
-  LINK kvorum_commands kvorum_tool kvorum_memory_files)
-kvorum_test(neighbours_test SOURCES loaded_nodes.cc neighbours_test.cc node_fixture.cc
-  LINK kvorum_server kvorum_memory_files)
-kvorum_test(full_shard_test SOURCES filling_shard.cc full_shard_test.cc node_fixture.cc
-  LINK kvorum_server kvorum_memory_files)
-kvorum_test(rebalance_plan_test SOURCES cluster_job_test.cc rebalance_plan_test.cc LINK kvorum_tool)
+kvorum_test(rebalance_plan_test SOURCES cluster_job_test.cc rebalance_plan_test.cc LINK kvorum_tool
+  LABELS extended)
 kvorum_test(haproxy_file_test SOURCES haproxy_file_test.cc LINK kvorum_tool)
-kvorum_test(file_edits_test
-  SOURCES file_cluster.cc file_edits_model_test.cc file_edits_test.cc warm_up_test.cc node_fixture.cc
-  LINK kvorum_commands kvorum_tool kvorum_memory_files)
-set_property(TEST file_edits_test full_shard_test neighbours_test rebalance_plan_test
-  restore_simulation_test APPEND PROPERTY LABELS extended)
+
+# The long tests of simulated nodes share a program, because their headers take longer to compile than
+# they do. The entry node_models_test runs the suites that no other entry names.
+kvorum_test(node_models_test
+  SOURCES
+    file_cluster.cc file_edits_model_test.cc file_edits_test.cc filling_shard.cc full_shard_test.cc
+    loaded_nodes.cc neighbours_test.cc restore_simulation_test.cc warm_up_test.cc
+  LINK kvorum_node_fixture kvorum_commands kvorum_tool
+  LABELS extended)
+set(entries file_edits_test full_shard_test neighbours_test restore_simulation_test)
+set(filters "FileEdit*" "*DrawnDisks.*" "*DrawnLoad.*:*GreedyClient.*" "RestoreSimulation.*")
+foreach(entry filter IN ZIP_LISTS entries filters)
+  add_test(NAME ${entry} COMMAND node_models_test --gtest_filter=${filter})
+endforeach()
+list(JOIN filters ":" named)
+set_tests_properties(node_models_test PROPERTIES ENVIRONMENT "GTEST_FILTER=-${named}")
+set_tests_properties(${entries} PROPERTIES LABELS extended)
+kvorum_cpu_bound(${entries})
