@@ -80,7 +80,8 @@ class Cache:
     def on_three_nodes(self, requests: list[int], deployment: str | None) -> Outcome:
         half = len(requests) // 2
         with (tempfile.TemporaryDirectory(dir=self.options.data) as folder,
-              GrowingCluster(self.options.bin / "kvorum-server", options=self.settings, folder=folder) as cluster):
+              GrowingCluster(self.options.bin / "kvorum-server", options=self.settings, folder=folder,
+                             patient=False) as cluster):
             self.replay(cluster.leader_port(), requests[:half])
             if deployment:
                 DEPLOYMENTS[deployment](cluster)

@@ -62,7 +62,7 @@ def main() -> None:
     parser.add_argument("--duration", type=float, default=0.05, help="seconds of each case")
     parser.add_argument("--events", type=int, default=10_000_000, help="for the stream without a reader")
     options = parser.parse_args()
-    with (Cluster(options.server, options=["--election-timeout", 2000]) as cluster,
+    with (Cluster(options.server) as cluster,
           cluster.client(cluster.wait_for_leader()) as client):
         rounds = [[rate(client, case, options.duration) for case in CASES] for _ in range(options.rounds)]
         print("| pipelined SET | rate, relative to that without a rule |\n|---|---|")

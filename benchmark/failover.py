@@ -153,7 +153,8 @@ class Kvorum(System):
     title = "Kvorum"
 
     def __init__(self, folder):
-        super().__init__(os.path.join(ARGUMENTS.bin, "kvorum-server"), options=["--metrics-port", 0], folder=folder)
+        super().__init__(os.path.join(ARGUMENTS.bin, "kvorum-server"), options=["--metrics-port", 0], folder=folder,
+                         patient=False)
 
     def is_followed(self, _):
         applied = [pairs(self.ask(number, "RAFT", "INFO"))[b"applied_index"] for number in self.nodes]

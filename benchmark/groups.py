@@ -63,7 +63,7 @@ def start_cluster(stack: contextlib.ExitStack, folder: pathlib.Path, count: int)
     data = ROOT / "build/bench"
     data.mkdir(parents=True, exist_ok=True)
     place = stack.enter_context(tempfile.TemporaryDirectory(dir=data))
-    cluster = stack.enter_context(Groups(folder / "kvorum-server", first=count, folder=place))
+    cluster = stack.enter_context(Groups(folder / "kvorum-server", first=count, folder=place, patient=False))
     cluster.settle(count)
     return cluster
 

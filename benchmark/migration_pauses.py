@@ -89,7 +89,7 @@ def waits_during(work: Callable[[], object], ports: dict[str, int], load: Callab
 def measure(shape: str, options: argparse.Namespace) -> None:
     fill, write = SHAPES[shape]
     with (tempfile.TemporaryDirectory(dir=options.folder) as folder,
-          Groups(options.server, first=2, folder=folder) as cluster):
+          Groups(options.server, first=2, folder=folder, patient=False) as cluster):
         cluster.finish_starts()
         source, target = cluster.settle(2)
         ports = {name: cluster.nodes[target if name == "target" else source].proxy_port for name in PROBES}

@@ -49,7 +49,7 @@ def measure(keys: int, options: argparse.Namespace) -> None:
     data = Dataset(keys, small=False)
     settings = "--snapshot-log-size", "100gb"
     with (tempfile.TemporaryDirectory(dir=options.folder) as folder,
-          Cluster(options.server, nodes=1, options=settings, start=False, folder=folder) as cluster):
+          Cluster(options.server, nodes=1, options=settings, start=False, folder=folder, patient=False) as cluster):
         start(cluster)
         with cluster.client(1, timeout=PATIENCE_S) as client:
             write_all(client, data, 0)

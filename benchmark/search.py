@@ -331,7 +331,7 @@ class Bench:
                 folder = stack.enter_context(tempfile.TemporaryDirectory(dir=self.options.folder))
                 clusters.append(stack.enter_context(Groups(program, first=shards, size=1, folder=folder, options=(
                     "--proxy-parallel-pipelines", "yes", "--snapshot-log-size", "100gb",
-                    "--snapshot-log-entries", str(10**9)))))
+                    "--snapshot-log-entries", str(10**9)), patient=False)))
                 clusters[-1].leader_of(1)
                 clients.append(stack.enter_context(clusters[-1].client(1, proxy=True, timeout=TIMEOUT_S)))
                 writes = self.vectors.writes(0, size)

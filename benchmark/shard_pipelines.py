@@ -40,7 +40,7 @@ def main() -> None:
     server, rng = arguments.bin / "kvorum-server", random.Random(1)
     print("| client's node | `proxy-parallel-pipelines` | one shard, ms | two shards, relative |")
     print("|---|---|---|---|")
-    with Groups(server) as one, Groups(server, first=2) as two:
+    with Groups(server, patient=False) as one, Groups(server, first=2, patient=False) as two:
         leaders = one.settle(1)[0], two.settle(2)[0]
         for role, numbers in (("leader", leaders), ("follower", [leader % 3 + 1 for leader in leaders])):
             with one.client(numbers[0], proxy=True) as alone, two.client(numbers[1], proxy=True) as sharded:

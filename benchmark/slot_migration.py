@@ -52,7 +52,7 @@ class Figures:
 def kvorum(options: argparse.Namespace) -> Iterator[Shards]:
     with (tempfile.TemporaryDirectory() as folder,
           Groups(options.bin / "kvorum-server", first=2, size=options.members, folder=folder,
-                 options=["--snapshot-rate", options.snapshot_rate]) as cluster):
+                 options=["--snapshot-rate", options.snapshot_rate], patient=False) as cluster):
         source, target = (cluster.nodes[leader] for leader in cluster.settle(2))
         yield Shards(source.port, target.port, source.process.pid)
 

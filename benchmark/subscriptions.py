@@ -70,7 +70,7 @@ def subscribe_for_each_request(ports: Ports) -> float:
 
 
 def start_kvorum(stack: contextlib.ExitStack, server: pathlib.Path) -> Ports:
-    cluster = stack.enter_context(Cluster(server))
+    cluster = stack.enter_context(Cluster(server, patient=False))
     cluster.finish_starts()
     return Ports(cluster.nodes[1].proxy_port, cluster.nodes[2].proxy_port)
 

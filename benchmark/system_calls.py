@@ -59,7 +59,7 @@ def main() -> None:
     parser.add_argument("--server", type=pathlib.Path, default=ROOT / "build/release/bin/kvorum-server")
     print(f"| | system calls | of these {', '.join(f'`{name}`' for name in LISTED)} | TCP segments |")
     print("|---|---|---|---|")
-    with Cluster(parser.parse_args().server) as cluster:
+    with Cluster(parser.parse_args().server, patient=False) as cluster:
         cluster.finish_starts()
         leader, follower = cluster.wait_for_leader(), cluster.wait_for_follower()
         for title, counted, node, request in [

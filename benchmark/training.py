@@ -188,7 +188,7 @@ def main() -> None:
     arguments = parser.parse_args()
     random.seed(1)
     # A builder may stall for long. The log is short, so that the nodes take snapshots.
-    options = ("--election-timeout", 2000, "--snapshot-log-size", "8mb", "--min-free-disk", 0)
+    options = ("--snapshot-log-size", "8mb", "--min-free-disk", 0)
     with Cluster(arguments.server, options=options) as cluster:
         train_rows(cluster, arguments.seconds)
         # A process writes its profile when it exits. The second start loads a snapshot and replays a log.

@@ -22,7 +22,7 @@ class BalancedKvorum:
 
     @contextlib.contextmanager
     def running(self) -> Iterator[Balancer]:
-        with Cluster(self.server, options=["--proxy-role", "standalone"]) as self.cluster:
+        with Cluster(self.server, options=["--proxy-role", "standalone"], patient=False) as self.cluster:
             self.leader = self.cluster.wait_for_leader()
             nodes = [Backend(node.number, node.proxy_port, node.metrics_port) for node in self.cluster.nodes.values()]
             with Balancer(self.cluster.folder, nodes, Path(self.server).with_name("kvorum-tool")) as self.balancer:

@@ -134,7 +134,7 @@ class Trial:
 def main(server):
     with contextlib.ExitStack() as stack:
         commands = writer_programs.build(LIBRARIES, stack.enter_context(tempfile.TemporaryDirectory()))
-        cluster = stack.enter_context(Groups(server))
+        cluster = stack.enter_context(Groups(server, patient=False))
         cluster.settle(1)
         trial = Trial(cluster, commands, stack)
         trial.run()

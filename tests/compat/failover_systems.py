@@ -62,7 +62,7 @@ class Kvorum(System):
 
     def __init__(self, server, folder, partitionable):
         """Only a cluster that will be partitioned gets proxies between its nodes, since they add latency."""
-        super().__init__(server, folder=folder)
+        super().__init__(server, folder=folder, patient=False)
         self.network = Network(self.nodes)
         self.listen_ports = {number: free_port() for number in self.nodes if partitionable}
         for number, port in self.listen_ports.items():

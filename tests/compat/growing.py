@@ -102,7 +102,7 @@ def grow(cluster, writers):
 def main(server):
     with tempfile.TemporaryDirectory(prefix="kvorum-compat-") as scratch:
         commands = writer_programs.build(LIBRARIES, scratch)
-        with Groups(server) as cluster:
+        with Groups(server, patient=False) as cluster:
             cluster.settle(1)
             writers = [Writer(cluster, name, command) for name, command in commands.items()]
             calm, kills = grow(cluster, writers)

@@ -200,7 +200,8 @@ def run_client(command, mode, server):
     """Runs one client against a new cluster. The leader is killed a second after READY."""
     mode, _, tls = mode.partition("+")
     kind = SentinelPorts if mode == "sentinel-port" else Cluster
-    with TlsCluster(server, options=["--tls-auth-clients", "no"]) if tls else kind(server) as cluster:
+    with (TlsCluster(server, options=["--tls-auth-clients", "no"], patient=False) if tls
+          else kind(server, patient=False)) as cluster:
         more = [cluster.authority.cert] if tls else []
         leader = cluster.wait_for_leader()
         follower = next(n for n in cluster.nodes if n != leader)
@@ -215,7 +216,7 @@ def run_client(command, mode, server):
 
 def run_on_shards(name: str, command: list[str], server: str) -> tuple[bool, str]:
     """Runs one program on three shards. After READY, some slots go round all of them twice."""
-    with Groups(server, first=3, options=FOR_SHARDS.get(name, ())) as cluster:
+    with Groups(server, first=3, options=FOR_SHARDS.get(name, ()), patient=False) as cluster:
         leaders = cluster.settle(3)
 
         def migrate() -> None:

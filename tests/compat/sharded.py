@@ -95,7 +95,7 @@ def run_case(case: Case, command: list[str], environment: dict[str, str], server
     options = [word for setting in case.settings() for word in (f"--{setting}", "yes")]
     if case.tag:
         environment = environment | {"KEY_PREFIX": f"{{{TAGS[case.tag]}}}"}
-    with Groups(server, first=2, options=options) as cluster, tempfile.TemporaryFile("w+") as stderr:
+    with Groups(server, first=2, options=options, patient=False) as cluster, tempfile.TemporaryFile("w+") as stderr:
         local, remote = cluster.settle(2)
         follower = next(number for number in (1, 2, 3) if number != local)
         code, lines = run.run_program([*command, "plain", str(cluster.nodes[follower].proxy_port)],

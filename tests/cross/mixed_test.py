@@ -31,8 +31,7 @@ class MixedCluster(Cluster):
     """`others`: the nodes that run the other build."""
 
     def __init__(self, others):
-        # The emulator is slow, and translates code when it first runs.
-        super().__init__(NATIVE, options=("--election-timeout", 1000))
+        super().__init__(NATIVE)
         self.others = others
 
     def arguments(self, number):

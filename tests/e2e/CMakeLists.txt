@@ -28,17 +28,14 @@ kvorum_e2e(
   memory_test migrate_test old_data_test peers_test queues_test replicas_test rewrite_users_test
   socket_buffers_test standalone_role_test status_page_test unix_socket_test untrusted_text_test users_test
   WITH ${SERVER})
-# This keeps the cores busy, and needs one leader throughout.
+kvorum_e2e(large_string_test limits_test peer_rotation_test WITH ${SERVER})
+set_tests_properties(limits_test PROPERTIES TIMEOUT 600)
+# This keeps the cores busy, and shows that a short election timeout survives it.
 kvorum_e2e(long_commands_test ALONE WITH ${SERVER})
 # This needs the cores for hundreds of handshakes, which have a time limit.
 kvorum_e2e(peer_tls_test ALONE WITH ${SERVER})
-# This runs endless scripts, and needs one leader throughout.
-kvorum_e2e(peer_rotation_test ALONE WITH ${SERVER})
 # This floods a node, and checks how long requests wait.
 kvorum_e2e(audit_test ALONE WITH ${SERVER})
-# These write so much that the syncs of other nodes would take long enough for an election.
-kvorum_e2e(large_string_test limits_test ALONE WITH ${SERVER})
-set_tests_properties(limits_test PROPERTIES TIMEOUT 600)
 kvorum_e2e(founding_test restore_test scale_test status_tool_test WITH ${SERVER} $<TARGET_FILE:kvorum-tool>)
 kvorum_e2e(tls_cluster_test tls_test WITH ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 kvorum_e2e(deploy_test recipes_test WITH ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${PROJECT_SOURCE_DIR})
@@ -51,7 +48,7 @@ target_compile_definitions(kvorum-server-older PRIVATE KVORUM_LEVEL_KNOWN=2)
 
 # Released programs come from `make released` (released_programs.py). Without them, the cases that
 # run one are skipped, and `make test-all` lists them.
-kvorum_e2e(sharded_upgrade_test upgrade_test ALONE WITH ${SERVER})
+kvorum_e2e(sharded_upgrade_test upgrade_test WITH ${SERVER})
 kvorum_e2e(cluster_import_test hardening_test slot_migration_test WITH ${SERVER})
 kvorum_e2e(cluster_jobs_test restore_model_test tool_connections_test WITH ${SERVER})
 kvorum_e2e(mixed_expiry_test module_samples_test modules_test WITH ${SERVER})

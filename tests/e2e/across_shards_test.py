@@ -17,8 +17,6 @@ SERVER = sys.argv.pop(1)
 NEAR, FAR = "b", "a"  # keys of the first and of the second shard
 KEYS = [f"key{n}" for n in range(200)]
 LIBRARY = "#!lua name=lib\nredis.register_function('one', function() return 1 end)"
-# A busy machine must not move the leaders.
-CALM = ["--election-timeout", "1000"]
 
 
 def wait_for_stamps(cluster):
@@ -43,7 +41,7 @@ class AcrossSlots(ShardTest):
     def setUpClass(cls):
         stack = contextlib.ExitStack()
         cls.addClassCleanup(stack.close)
-        cls.cluster = stack.enter_context(Groups(SERVER, first=2, options=CALM))
+        cls.cluster = stack.enter_context(Groups(SERVER, first=2))
         wait_for_stamps(cls.cluster)
 
     def setUp(self):
@@ -198,7 +196,7 @@ class Failures(ShardTest):
     def setUp(self):
         stack = contextlib.ExitStack()
         self.addCleanup(stack.close)
-        self.cluster = stack.enter_context(Groups(SERVER, first=2, options=[*CALM, "--indoubt-timeout", "1000"]))
+        self.cluster = stack.enter_context(Groups(SERVER, first=2, options=["--indoubt-timeout", "1000"]))
         self.near, self.far = self.cluster.settle(2)
         wait_for_stamps(self.cluster)
 
@@ -269,7 +267,7 @@ class Upgrade(ShardTest):
 
 class DryRun(ShardTest):
     def test_it_names_the_requests_of_a_follower(self):
-        with Groups(SERVER, size=2, options=CALM) as self.cluster:
+        with Groups(SERVER, size=2) as self.cluster:
             leader = self.cluster.leader_of(1)
             wait_for_stamps(self.cluster)
             learners = self.cluster.add_learners(leader, 2)

@@ -75,7 +75,7 @@ def dropped(cluster):
 class Content(unittest.TestCase):
     def test_one_query_names_the_user_of_every_flush_on_two_shards(self):
         cluster = self.enterContext(Groups(SERVER, first=2, size=2, start=False))
-        start(cluster, "--election-timeout", "1000", "--proxy-split-commands", "yes")
+        start(cluster, "--proxy-split-commands", "yes")
         leader = cluster.settle(2)[0]
         cluster.finish_starts()
         cluster.tell_leader(leader, "ACL", "SETUSER", "ops", "on", ">pw", "~*", "+@all")

@@ -19,7 +19,8 @@ class Pods(Cluster):
     """Nodes 1 to 3 are the seeds."""
 
     def __init__(self):
-        super().__init__(SERVER, nodes=5, start=False)
+        # A silent member is replaced after a multiple of the election timeout.
+        super().__init__(SERVER, nodes=5, start=False, patient=False)
 
     def address(self, number):
         return f"127.0.0.1:{self.nodes[number].port}@{self.nodes[number].peer_port}"

@@ -30,7 +30,7 @@ def metric(cluster, name):
 
 class OneShard(unittest.TestCase):
     def setUp(self):
-        self.cluster = self.enterContext(Cluster(SERVER, options=["--election-timeout", 1000]))
+        self.cluster = self.enterContext(Cluster(SERVER))
         self.leader = self.cluster.wait_for_leader()
         self.client = self.connect(min({1, 2, 3} - {self.leader}))
 

@@ -25,8 +25,7 @@ def redis_cli(port, *words, options=(), stdin=None):
 class RedisCli(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        # The cases need one leader throughout, but it hands over after a stall of one election timeout.
-        cls.cluster = Cluster(SERVER, nodes=3, options=["--election-timeout", 2000])
+        cls.cluster = Cluster(SERVER, nodes=3)
         cls.cluster.__enter__()
         cls.leader = cls.cluster.wait_for_leader()
         cls.follower = cls.cluster.wait_for_follower()

@@ -24,7 +24,7 @@ def run(client, *commands, conditions):
 class ConditionalExec(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        options = ["--election-timeout", 1000, "--proxy-split-transactions", "yes"]
+        options = ["--proxy-split-transactions", "yes"]
         cls.cluster = cls.enterClassContext(Groups(SERVER, first=2, options=options))
         cls.cluster.finish_starts()
         cls.cluster.settle(2)

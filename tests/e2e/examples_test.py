@@ -47,7 +47,7 @@ def lose_replies(node, calls):
 
 class Examples(unittest.TestCase):
     def setUp(self):
-        self.cluster = self.enterContext(Cluster(SERVER, nodes=3))
+        self.cluster = self.enterContext(Cluster(SERVER, nodes=3, patient=False))
         self.cluster.wait_for_leader()
         self.addresses = [f"127.0.0.1:{node.proxy_port}" for node in self.cluster.nodes.values()]
 

@@ -5,6 +5,7 @@
 Usage: groups_test.py <kvorum-server> [unittest arguments]"""
 import concurrent.futures
 import contextlib
+import re
 import subprocess
 import sys
 import threading
@@ -16,8 +17,6 @@ from kvorum_groups import Groups, fields_of, slot_of
 SERVER = sys.argv.pop(1)
 NEAR, FAR = "b", "a"  # keys of the first and of the second group
 LIBRARY = "#!lua name=lib\nredis.register_function('one', function() return 1 end)"
-# A busy machine must not move the leaders.
-CALM = ["--election-timeout", "1000"]
 
 
 class TwoGroups(unittest.TestCase):
@@ -25,7 +24,7 @@ class TwoGroups(unittest.TestCase):
     def setUpClass(cls):
         stack = contextlib.ExitStack()
         cls.addClassCleanup(stack.close)
-        cls.cluster = stack.enter_context(Groups(SERVER, first=2, options=CALM))
+        cls.cluster = stack.enter_context(Groups(SERVER, first=2))
 
     def setUp(self):
         self.near, self.far = self.cluster.settle(2)
@@ -246,13 +245,17 @@ class Members(unittest.TestCase):
                 self.assertEqual(popper.read(), [b"{a}jobs", b"job"])
 
     def test_a_dead_group_stops_only_its_own_slots(self):
+        def relayed():
+            return int(re.search(r"^kvorum_relayed_total (\d+)", cluster.page(1)[1], re.M)[1])
+
         with Groups(SERVER, first=2, size=1) as cluster:
             cluster.settle(2)
             with cluster.client(1, proxy=True) as client:
                 client("INCR", FAR)
                 cluster.pause(2)
+                before = relayed()
                 client.send(["INCR", FAR])
-                wait_until(lambda: "kvorum_relayed_total 2" in cluster.page(1)[1], "the write")
+                wait_until(lambda: relayed() > before, "the write")
                 cluster.kill(2)
                 self.assertEqual(client.read().word, "INDOUBT")
                 client("CONFIG", "SET", "election-park-timeout", 50)

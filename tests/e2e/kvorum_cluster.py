@@ -33,6 +33,8 @@ import urllib.request
 import weakref
 
 PATIENCE_S = 30.0  # for work of about a second, on a busy machine
+# A busy machine stalls a node for longer than the shipped election timeout, and its leader then hands over.
+PATIENT_ELECTION_MS = 2000
 SECRET = "what-all-nodes-of-a-test-know"
 _root = pathlib.Path(__file__).resolve().parents[2]
 VERSION = re.search(r"project\(kvorum VERSION (\S+)", _root.joinpath("CMakeLists.txt").read_text("utf-8"))[1]
@@ -356,12 +358,18 @@ unittest.TextTestRunner.resultclass = ResultWithLogs
 
 
 class Cluster:
-    """Nodes have the numbers 1 to n. `data_limit`: RLIMIT_DATA of each node, in bytes."""
+    """Nodes have the numbers 1 to n. `data_limit`: RLIMIT_DATA of each node, in bytes.
+
+    Their election timeout is PATIENT_ELECTION_MS, unless `options` has another. `patient=False` keeps the
+    shipped one, for tests of elections, pauses and defaults, and for benchmarks.
+    """
 
     entered = weakref.WeakSet()
 
-    def __init__(self, server, nodes=3, options=(), start=True, folder=None, data_limit=None):
+    def __init__(self, server, nodes=3, options=(), start=True, folder=None, data_limit=None, patient=True):
         self.data_limit = data_limit
+        # A variable also reaches the nodes of subclasses that have their own arguments.
+        self.variables = {"KVORUM_ELECTION_TIMEOUT": str(PATIENT_ELECTION_MS)} if patient else {}
         self.server = os.path.abspath(server)
         self.options = list(options)
         self.own_folder = folder is None
@@ -423,7 +431,7 @@ class Cluster:
             node.starts_at = os.path.getsize(node.log)
             node.process = subprocess.Popen(
                 self.arguments(number) + list(more), stdin=subprocess.DEVNULL, stdout=log,
-                stderr=subprocess.STDOUT, start_new_session=True,
+                stderr=subprocess.STDOUT, start_new_session=True, env=os.environ | self.variables,
                 preexec_fn=limited_to(self.server, self.data_limit))
 
     def start_all(self):

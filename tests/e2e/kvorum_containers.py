@@ -15,7 +15,7 @@ class Containers(Cluster):
     """`names`: the node of each host name that resolves in the containers' network."""
 
     def __init__(self, binaries: Path, source: Path, names: dict[str, int]) -> None:
-        super().__init__(binaries / "kvorum-server", nodes=len(set(names.values())), start=False)
+        super().__init__(binaries / "kvorum-server", nodes=len(set(names.values())), start=False, patient=False)
         self.names = names
         self.configuration = source / "deploy/docker/kvorum.conf"
         self.ports: dict[tuple[int, int], int] = {}

@@ -20,7 +20,7 @@ class Linked(Cluster):
     """The nodes share their certificate and secret files, and have no TLS port."""
 
     def __init__(self, server, *options, certified=True, **more):
-        super().__init__(server, options=["--cluster-id", CLUSTER_ID, "--election-timeout", 1000, *options], **more)
+        super().__init__(server, options=["--cluster-id", CLUSTER_ID, *options], **more)
         self.secret, self.cas, *files = (Path(self.folder, name) for name in ("secret", "cas", "crt", "key"))
         self.secret.write_text(SECRET)
         self.own = Pair(*files)

@@ -17,7 +17,7 @@ SERVER = sys.argv.pop(1)
 
 class LargeReplies(unittest.TestCase):
     def setUp(self) -> None:
-        self.cluster = self.enterContext(Cluster(SERVER, options=("--election-timeout", 1000)))
+        self.cluster = self.enterContext(Cluster(SERVER))
         self.nodes = self.cluster.wait_for_leader(), self.cluster.wait_for_follower()
         self.admin = self.enterContext(self.cluster.client(self.nodes[0]))
         self.random = random.Random(1)

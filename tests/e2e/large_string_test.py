@@ -14,7 +14,7 @@ DATA_LIMIT = 1224 << 20
 SIZE = 500_000_000
 # Directives that lift a bound which would refuse the string.
 UNBOUNDED = ("--maxmemory-hard", "64gb")
-OPTIONS = ("--keep-log-size", 0, "--election-timeout", 1000, *UNBOUNDED)
+OPTIONS = ("--keep-log-size", 0, *UNBOUNDED)
 MARKS = {offset: f"at {offset}".encode() for offset in (SIZE - 12, 0, 16 << 20, SIZE // 2)}
 
 

@@ -52,7 +52,7 @@ class Redirected(threading.Thread):
 
 class Leadership(unittest.TestCase):
     def test_no_request_fails_when_a_leader_is_ended(self):
-        with Cluster(SERVER) as cluster:
+        with Cluster(SERVER, patient=False) as cluster:
             leader = cluster.wait_for_leader()
             port = cluster.nodes[leader].port
             clients = [Redirected(port, f"client{n}") for n in range(4)]
@@ -73,7 +73,7 @@ class Leadership(unittest.TestCase):
                     self.assertEqual(anywhere("EXISTS", *keys), len(keys))
 
     def test_leadership_returns_to_the_node_that_is_wished_for(self):
-        with Cluster(SERVER) as cluster:
+        with Cluster(SERVER, patient=False) as cluster:
             cluster.wait_for_leader()
             wished = cluster.wait_for_follower()
             with cluster.client(wished) as client:
@@ -85,7 +85,7 @@ class Leadership(unittest.TestCase):
             wait_until(lambda: cluster.leader() == wished, "leadership comes back")
 
     def test_a_follower_serves_reads_that_see_every_acknowledged_write(self):
-        with Cluster(SERVER) as cluster:
+        with Cluster(SERVER, patient=False) as cluster:
             leader = cluster.wait_for_leader()
             follower = cluster.wait_for_follower()
             with cluster.client(leader) as writer, cluster.client(follower, proxy=True) as reader, \

@@ -13,8 +13,7 @@ from kvorum_groups import Groups, fields_of, key_in
 SERVER = None
 DATA_LIMIT = 764 << 20
 HARD = "OOM command would exceed 'maxmemory-hard'"
-# Slow commands on a busy machine must not cause an election.
-OPTIONS = ("--maxmemory", "32mb", "--election-timeout", 2000, "--indoubt-timeout", 60000)
+OPTIONS = ("--maxmemory", "32mb", "--indoubt-timeout", 60000)
 
 
 def info(client, field):

@@ -39,7 +39,7 @@ def tool(*arguments):
 
 class LongLog(unittest.TestCase):
     def cluster(self, nodes, *options):
-        return self.enterContext(Cluster(SERVER, nodes, ("--election-timeout", 1000, *options)))
+        return self.enterContext(Cluster(SERVER, nodes, options))
 
     def connect(self, cluster, number=None):
         return self.enterContext(cluster.client(number or cluster.wait_for_leader(), True, 60))

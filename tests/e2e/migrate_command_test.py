@@ -31,7 +31,7 @@ class PlayedTarget(Client):
 class Migrate(unittest.TestCase):
     @classmethod
     def setUpClass(cls) -> None:
-        cls.cluster = cls.enterClassContext(Groups(SERVER, first=2, options=["--election-timeout", 1000]))
+        cls.cluster = cls.enterClassContext(Groups(SERVER, first=2))
         cls.cluster.finish_starts()
         cls.cluster.settle(2)
 

@@ -72,8 +72,7 @@ class Load(threading.Thread):
 class ObservabilityTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        # The load needs one leader throughout, also if the disk stalls for a moment.
-        cls.cluster = Cluster(os.path.join(BIN, "kvorum-server"), options=["--election-timeout", 2000])
+        cls.cluster = Cluster(os.path.join(BIN, "kvorum-server"))
         cls.cluster.__enter__()
         cls.prometheus = cls.load = None
         try:

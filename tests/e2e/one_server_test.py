@@ -16,7 +16,7 @@ PUBLISH = "return redis.call('PUBLISH', 'c', ARGV[1])"
 
 class TwoShards(unittest.TestCase):
     def setUp(self) -> None:
-        options = ["--election-timeout", 1000, "--election-park-timeout", 15000, "--slowlog-log-slower-than", 0]
+        options = ["--election-park-timeout", 15000, "--slowlog-log-slower-than", 0]
         self.cluster = self.enterContext(Groups(SERVER, first=2, options=options))
         self.cluster.finish_starts()
         self.far_leader = self.cluster.settle(2)[1]

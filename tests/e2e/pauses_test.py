@@ -18,7 +18,7 @@ RESOLUTION_S = 0.005
 class Pauses(unittest.TestCase):
     def test_a_lock_holds_its_time(self):
         for pause_s in (0.3, 2):
-            with Cluster(SERVER) as cluster:
+            with Cluster(SERVER, patient=False) as cluster:
                 leader = cluster.wait_for_leader()
                 others = [number for number in cluster.nodes if number != leader]
                 # The leader's last heartbeats wait in the sockets of the others.

@@ -67,7 +67,7 @@ class Proxy(socketserver.ThreadingTCPServer):
 
 class Proxied(Cluster):
     def __init__(self):
-        super().__init__(SERVER, options=["--election-timeout", 2000])
+        super().__init__(SERVER)
         certificate = Authority(self.folder).issue("proxy")
         self.proxies = {number: Proxy(node.peer_port, certificate) for number, node in self.nodes.items()}
 

@@ -39,7 +39,7 @@ class PeerPort(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.cluster = Cluster(SERVER, nodes=3, options=["--cluster-id", CLUSTER_ID, "--election-timeout", 1000])
+        cls.cluster = Cluster(SERVER, nodes=3, options=["--cluster-id", CLUSTER_ID])
         cls.cluster.__enter__()
         cls.addClassCleanup(cls.cluster.__exit__, None, None, None)
         cls.leader = cls.cluster.wait_for_leader()

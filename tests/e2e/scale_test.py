@@ -26,7 +26,8 @@ class Shards(Cluster):
     """Three nodes for each shard number."""
 
     def __init__(self, *options):
-        super().__init__(SERVER, nodes=9, start=False, options=options)
+        # A silent member is replaced after a multiple of the election timeout.
+        super().__init__(SERVER, nodes=9, start=False, options=options, patient=False)
         self.extras = ()  # of the first shard, which cannot bootstrap while one of them is down
 
     def address(self, number):

@@ -42,7 +42,7 @@ class WithCluster(unittest.TestCase):
 
 class AtAFollower(WithCluster):
     def setUp(self) -> None:
-        self.cluster = self.enterContext(Cluster(SERVER, options=("--election-timeout", 1000)))
+        self.cluster = self.enterContext(Cluster(SERVER))
         self.cluster.finish_starts()
         self.node = self.cluster.wait_for_follower()
         # A follower that has not caught up forwards scripts, which would then block the leader.

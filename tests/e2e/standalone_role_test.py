@@ -17,7 +17,7 @@ NEAR, FAR = key_in(0, 8191), key_in(8192, 16383)
 
 class StandaloneRole(unittest.TestCase):
     def setUp(self) -> None:
-        options = ["--election-timeout", 1000, "--proxy-role", "standalone"]
+        options = ["--proxy-role", "standalone"]
         self.cluster = self.enterContext(Groups(SERVER, first=2, options=options))
         self.cluster.finish_starts()
         self.cluster.settle(2)

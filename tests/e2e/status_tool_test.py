@@ -24,7 +24,7 @@ def commands_in(usage: str) -> set[str]:
 
 class Status(unittest.TestCase):
     def setUp(self):
-        self.cluster = self.enterContext(Groups(SERVER, first=2, options=["--election-timeout", 1000]))
+        self.cluster = self.enterContext(Groups(SERVER, first=2))
         self.leaders = self.cluster.settle(2)
         self.address = f"127.0.0.1:{self.cluster.nodes[self.leaders[0]].proxy_port}"
 
@@ -80,7 +80,7 @@ class Status(unittest.TestCase):
 
 class SilentNode(unittest.TestCase):
     def setUp(self):
-        self.cluster = self.enterContext(Cluster(SERVER, nodes=3, options=["--election-timeout", 1000]))
+        self.cluster = self.enterContext(Cluster(SERVER, nodes=3))
         self.addresses = {number: f"127.0.0.1:{node.port}" for number, node in self.cluster.nodes.items()}
         self.leader = self.cluster.wait_for_leader()
         self.follower = self.cluster.wait_for_follower()

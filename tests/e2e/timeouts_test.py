@@ -17,7 +17,7 @@ LONG_PAUSE_S = 0.8
 
 class Timeouts(unittest.TestCase):
     def test_a_paused_node_drops_the_writes_of_clients_that_gave_up(self):
-        with Cluster(SERVER) as cluster:
+        with Cluster(SERVER, patient=False) as cluster:
             for choose in (cluster.wait_for_leader, cluster.wait_for_follower):
                 paused = choose()
                 other = paused % 3 + 1
@@ -49,7 +49,7 @@ class Timeouts(unittest.TestCase):
         return next(float(line.split()[1]) for line in lines if line.startswith("kvorum_abandoned_"))
 
     def test_a_healthy_node_executes_the_writes_of_a_client_that_closes_at_once(self):
-        with Cluster(SERVER) as cluster:
+        with Cluster(SERVER, patient=False) as cluster:
             for number in (cluster.wait_for_leader(), cluster.wait_for_follower()):
                 with cluster.client(number, proxy=True) as client:
                     client.socket.sendall(Client.encode(("INCR", number)) * 5000)
@@ -57,7 +57,7 @@ class Timeouts(unittest.TestCase):
                     self.assertEqual([client.read() for _ in range(5000)][-1], 5000)
 
     def test_so_it_does_if_the_client_reads_no_reply(self):
-        with Cluster(SERVER, start=False) as cluster:
+        with Cluster(SERVER, start=False, patient=False) as cluster:
             paths = {number: f"{cluster.folder}/{number}.sock" for number in cluster.nodes}
             for number, path in paths.items():
                 cluster.start(number, "--unixsocket", path)
@@ -74,7 +74,7 @@ class Timeouts(unittest.TestCase):
                     wait_until(lambda ask=client: ask("CLIENT", "LIST").count(b"cmd=incr") == 0, "the ends")
 
     def test_a_transfer_doubles_no_write_of_a_client_that_resends_at_switch_master(self):
-        with Cluster(SERVER) as cluster:
+        with Cluster(SERVER, patient=False) as cluster:
             leader = cluster.wait_for_leader()
             acknowledged = 0
             for _ in range(10):
@@ -94,7 +94,7 @@ class Timeouts(unittest.TestCase):
                     self.assertEqual(writer("INCR", "n"), acknowledged)
 
     def test_a_connection_whose_setup_got_loading_is_closed_when_the_node_has_started(self):
-        with Cluster(SERVER, start=False) as cluster:
+        with Cluster(SERVER, start=False, patient=False) as cluster:
             cluster.start(1)  # it answers LOADING until the other nodes have started
             subscriber = wait_until(lambda: cluster.client(1, proxy=True), "an open port")
             with subscriber, cluster.client(1, proxy=True) as plain:

@@ -70,7 +70,7 @@ class Clusters(unittest.TestCase):
         self.assertEqual(early("INCR", "n"), 1)
 
     def test_a_node_joins_without_password_or_certificate(self) -> None:
-        options = ["--requirepass", "unknown to the new node", "--election-timeout", "1000"]
+        options = ["--requirepass", "unknown to the new node"]
         cluster = self.enterContext(TlsCluster(SERVER, options=options))
         member = cluster.nodes[2]
         new = self.enterContext(Cluster(SERVER, nodes=1, options=[

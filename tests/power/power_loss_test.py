@@ -44,7 +44,7 @@ class PowerLoss:
         self.acknowledged = []
 
     def cluster(self, nodes, kind=Cluster):
-        cluster = kind(SERVER, nodes, SMALL, start=False)
+        cluster = kind(SERVER, nodes, SMALL, start=False, patient=False)
         for node, path in zip(cluster.nodes.values(), self.rack.paths, strict=False):
             node.dir = str(path / "data")
         return cluster
