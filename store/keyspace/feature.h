@@ -49,6 +49,7 @@ inline constexpr Feature kFeatures[] = {
     {11, "0.6.0", "scripts call INFO; one queue of waiters; members report their overhead"},
     {12, "0.7.0", "results that 0.6.0 had wrong in scripts, capture and MIGRATE"},
     {13, "0.8.0", "JSON, Bloom filters and search; reports of disk space; numbered messages"},
+    {14, "0.9.0", "removals are refused if their reply is too large; limits for parsing JSON"},
 };
 
 inline constexpr FeatureLevel kFirstFeatureLevel = 1;
@@ -164,6 +165,16 @@ inline constexpr FeatureLevel kModulesLevel = 13;
 inline constexpr FeatureLevel kShardNumberLevel = 13;
 // A change of functions that is imported from a running server replaces conflicting libraries.
 inline constexpr FeatureLevel kImportedFunctionsLevel = 13;
+// Entries have a limit for the replies that they must deliver (store/command/owed_replies.h).
+inline constexpr FeatureLevel kOwedRepliesLevel = 14;
+// The temporary memory for parsing and storing a JSON value is limited.
+inline constexpr FeatureLevel kJsonScratchLevel = 14;
+// FT.DROPINDEX DD appends the captured event of each document before it deletes the next.
+inline constexpr FeatureLevel kSteadyCaptureLevel = 14;
+// Dumps of valkey-bloom's filters have the fields in that module's order.
+inline constexpr FeatureLevel kValkeyBloomLevel = 14;
+// The leader tells voters of a large write that waits, and they cut their logs for it.
+inline constexpr FeatureLevel kWantedSpaceLevel = 14;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
 inline constexpr size_t kMaxReleaseBytes = 32;
