@@ -361,7 +361,10 @@ Result<uint64_t> PosixFiles::FreeBytes(const std::string& dir) {
   if (Retried([&] { return ::statvfs(Full(dir).c_str(), &info); }) != 0) {
     return Failed("statvfs", dir, errno);
   }
-  const uint64_t free = static_cast<uint64_t>(info.f_bavail) * static_cast<uint64_t>(info.f_frsize);
+  // ramfs and a tmpfs without a limit report no blocks at all. Sums with this do not overflow.
+  constexpr uint64_t kUnlimitedBytes = uint64_t{1} << 50;
+  const uint64_t free =
+      info.f_blocks == 0 ? kUnlimitedBytes : uint64_t{info.f_bavail} * info.f_frsize;
   if (!quota_) return free;
   const uint64_t limit = quota_();
   return std::min(free, limit - std::min(limit, AllocatedBelow(root_)));

@@ -654,7 +654,8 @@ constexpr Directive kStorage[] = {
         "size."),
     Bytes<&C::min_free_disk_bytes, 0, kMaxBytes>(
         "min-free-disk",
-        "Free disk space, in bytes, below which writes that add data are refused. 0: no check.",
+        "Free disk space, in bytes, below which writes that add data are refused. 0: only a "
+        "large write that does not fit is refused.",
         kRuntime),
 
     {.name = "save",
