@@ -62,6 +62,13 @@ Micros GetLastMicros(Reader& in) {
   return value;
 }
 
+std::optional<uint64_t> GetLastBytes(Reader& in) {
+  if (in.remaining() == 0) return std::nullopt;
+  const uint64_t bytes = in.U64();
+  if (bytes > kMaxNumber) in.Fail();
+  return bytes;
+}
+
 SnapshotMeta GetMeta(Reader& in) {
   SnapshotMeta meta;
   meta.index = GetId<Index>(in);
@@ -185,6 +192,7 @@ struct Put {
   void operator()(const SpaceQuery& m) const {
     Head(Kind::kSpaceQuery, m.term);
     PutU8(out, m.is_needed ? 1 : 0);
+    if (m.wanted_bytes) PutU64(out, *m.wanted_bytes);
   }
   void operator()(const SpaceReport& m) const {
     Head(Kind::kSpaceReport, m.term);
@@ -193,6 +201,7 @@ struct Put {
     PutU64(out, m.snapshot_bytes);
     PutU64(out, m.wanted_snapshot_bytes);
     PutU8(out, m.may_rise ? 1 : 0);
+    if (m.cuttable_bytes) PutU64(out, *m.cuttable_bytes);
   }
 };
 
@@ -310,9 +319,10 @@ Message GetBody(Reader& in, Kind kind, Term term, const Whole& whole) {
     case Kind::kMatchLost:
       return MatchLost{term, GetId<Index>(in)};
     case Kind::kSpaceQuery:
-      return SpaceQuery{term, GetBool(in)};
+      return SpaceQuery{term, GetBool(in), GetLastBytes(in)};
     case Kind::kSpaceReport:
-      return SpaceReport{term, GetId<Index>(in), in.U64(), in.U64(), in.U64(), GetBool(in)};
+      return SpaceReport{term,     GetId<Index>(in), in.U64(),        in.U64(),
+                         in.U64(), GetBool(in),      GetLastBytes(in)};
   }
   in.Fail();
   return TimeoutNow{term};

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <variant>
 #include <vector>
@@ -145,6 +146,8 @@ struct MatchLost {
 struct SpaceQuery {
   Term term;
   bool is_needed = false;  // for a majority, so it may use its reserve
+  // From kWantedSpaceLevel on: a write waits until entry_bytes is this large; 0: none does.
+  std::optional<uint64_t> wanted_bytes{};
 };
 struct SpaceReport {
   Term term;
@@ -155,6 +158,8 @@ struct SpaceReport {
   // for none.
   uint64_t wanted_snapshot_bytes = 0;
   bool may_rise = false;  // entry_bytes, by a cut of its log or by a measurement that is due
+  // If the query had wanted_bytes: how much a cut could add to entry_bytes.
+  std::optional<uint64_t> cuttable_bytes{};
 };
 
 using Message = std::variant<PreVote, PreVoteReply, Vote, VoteReply, Append, AppendReply, Heartbeat,

@@ -81,6 +81,7 @@ void AppendGate::Answer(NodeId from, const raft::SpaceQuery& query) {
   if (query.term != core.term() || from != core.leader()) return;
   const Micros now = member_.now.boot_us;
   asked_in_ = query.term;
+  if (query.wanted_bytes.value_or(0) != 0) disk_.Want(*query.wanted_bytes, now);
   needed_until_ = query.is_needed ? now + core.election_timeout_us() : 0;
   stuck_since_ = IsStuck() ? stuck_since_.value_or(now) : std::optional<Micros>();
   const bool wants_snapshot = stuck_since_ && now - *stuck_since_ >= kStuckAfterUs;
@@ -88,9 +89,10 @@ void AppendGate::Answer(NodeId from, const raft::SpaceQuery& query) {
   const bool can_install = disk_.Holds(0) || FitsIntoLogFiles(member_, 0);
   const uint64_t receivable = can_install ? disk_.ReceivableBytes(!query.is_needed) : 0;
   member_.seams.transport.Send(
-      from, raft::SpaceReport{query.term, core.log().last_index(), disk_.EntryBytes(), receivable,
-                              wants_snapshot ? std::min(receivable, disk_.KeepableBytes()) : 0,
-                              disk_.MayRise()});
+      from, raft::SpaceReport{
+                query.term, core.log().last_index(), disk_.EntryBytes(), receivable,
+                wants_snapshot ? std::min(receivable, disk_.KeepableBytes()) : 0, disk_.MayRise(),
+                query.wanted_bytes ? std::optional(disk_.CuttableBytes()) : std::nullopt});
 }
 
 }  // namespace kvorum::replica

@@ -12,13 +12,32 @@ namespace {
 constexpr Micros kAwaitCutUs = 5'000'000;
 // So soon after its snapshot, a cut has freed what it can.
 constexpr Micros kCutTakesUs = 500'000;
-
-// The log grows while a snapshot is written, and may use half of min-free-disk.
-uint64_t WantedRoom(uint64_t min_free, uint64_t snapshot) {
-  return min_free == 0 ? 0 : snapshot + snapshot / 16 + min_free + min_free / 2;
-}
+// A write that still waits is announced again sooner.
+constexpr Micros kWantLastsUs = 500'000;
 
 }  // namespace
+
+// The log grows while a snapshot is written, and may use half of min-free-disk.
+uint64_t DiskRoom::WantedBytes(uint64_t min_free, uint64_t snapshot) const {
+  const uint64_t usual = min_free == 0 ? 0 : snapshot + snapshot / 16 + min_free + min_free / 2;
+  return waiting_ ? std::max(usual, waiting_->bytes + snapshot + min_free) : usual;
+}
+
+void DiskRoom::Want(uint64_t large_write, Micros now) {
+  if (large_write <= EntryBytes() && !LacksRoomFor(large_write)) return;
+  if (!waiting_) waiting_ = {large_write, now, now};
+  waiting_->bytes = std::max(waiting_->bytes, large_write);
+  waiting_->until = now + kWantLastsUs;
+}
+
+// `old_files` go without a new snapshot.
+void DiskRoom::FollowWaiting(const Demand& demand, uint64_t old_files) {
+  cuttable_ = demand.snapshot_failed ? old_files : old_files + demand.logged;
+  if (waiting_ && (demand.now > waiting_->until || waiting_->bytes <= EntryBytes()))
+    waiting_.reset();
+  has_given_up_ = waiting_ && demand.now - waiting_->since > kAwaitCutUs;
+  wants_snapshot_ = waiting_ && !has_given_up_ && demand.logged > 0;
+}
 
 // The old data will compress as it did last time, but what was written since then may not at all.
 uint64_t DiskRoom::NextSnapshotBytes(uint64_t logged) const {
@@ -53,9 +72,9 @@ void DiskRoom::Look(const Demand& demand, std::function<void()> seen) {
   const uint64_t ample = log_wants ? 2 * (min_free + next) + growth : 0;
   auto found = std::make_shared<std::optional<disk::SnapshotStore::Room>>();
   background_.Run(
-      [found, min_free, next, ample, &snapshots = snapshots_] {
+      [found, min_free, wanted = WantedBytes(min_free, next), ample, &snapshots = snapshots_] {
         snapshots.LeaveFree(min_free / 2, min_free / 16);
-        const auto room = snapshots.TendRoom(WantedRoom(min_free, next), ample);
+        const auto room = snapshots.TendRoom(wanted, ample);
         if (room.ok()) *found = room.value();
       },
       [this, found, demand, seen = std::move(seen)] {
@@ -89,14 +108,16 @@ void DiskRoom::Note(const Demand& demand, const disk::SnapshotStore::Room& found
   received_ = found.received;
   running_ = demand.snapshot_runs;
   const uint64_t next = WithMargin(NextSnapshotBytes(demand.logged));
-  wanted_ = WantedRoom(min_free_, next);
   // Data that takes much more memory than log, as after SETRANGE, usually compresses well.
   const uint64_t likely = newest_ == 0 ? std::min(next, demand.logged) : next;
   owed_ = min_free_ == 0 ? 0 : likely - std::min(likely, found.unfinished);
   // Older snapshots, and the log up to the newest one, go without a new snapshot.
   const uint64_t old_log =
       demand.log_bytes - std::min(demand.log_bytes, demand.logged + min_free_ / 2);
-  snapshot_need_ = owed_ + min_free_ / 2 - std::min(owed_ + min_free_ / 2, older_ + old_log);
+  deducted_from_need_ = std::min(owed_ + min_free_ / 2, older_ + old_log);
+  snapshot_need_ = owed_ + min_free_ / 2 - deducted_from_need_;
+  FollowWaiting(demand, older_ + old_log);
+  wanted_ = WantedBytes(min_free_, next);
   protected_ =
       min_free_ == 0 ? 0 : 2 * min_free_ + next - std::min(next, found.unfinished) + next / 4;
   const uint64_t room = free_ + found.older + demand.log_bytes;

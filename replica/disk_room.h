@@ -17,7 +17,8 @@
 // the disk would stay full. So "free" is what is left beside that room.
 //
 // A burst of writes can fill the disk faster than a snapshot frees it. If cutting the log will make
-// room, the disk does not count as full for a few seconds, and writes wait instead.
+// room, the disk does not count as full for a few seconds, and writes wait instead. So does a large
+// write that fits only after a cut, and its wait causes that cut.
 //
 // All members have the log on their disks. replica/append_gate.h says which entries a follower
 // takes, and replica/shard_space.h when the shard as a whole is full.
@@ -73,7 +74,7 @@ class DiskRoom {
   void SnapshotEnds() {
     memory_then_ = memory_begun_;
     largest_write_ /= 2;
-    knows_newest_ = false;
+    knows_newest_ = wants_snapshot_ = false;
   }
 
   // The machine's stored bytes at the newest snapshot.
@@ -101,9 +102,20 @@ class DiskRoom {
   // What a large write that adds data must leave free. Otherwise the next snapshot would not fit
   // even after that data is deleted.
   [[nodiscard]] uint64_t snapshot_need() const { return snapshot_need_; }
-  [[nodiscard]] bool IsTooSmallFor(uint64_t large_write) const {
-    return large_write + min_free_ / 4 > free_ && !awaits_cut_;
+  // Now, and also after a cut.
+  [[nodiscard]] bool LacksRoomFor(uint64_t large_write) const {
+    return large_write + min_free_ / 4 > free_;
   }
+  [[nodiscard]] bool IsTooSmallFor(uint64_t large_write) const {
+    const uint64_t gain = CuttableBytes() - std::min(CuttableBytes(), deducted_from_need_);
+    return LacksRoomFor(large_write - std::min(large_write, gain)) && !awaits_cut_;
+  }
+  // A large write waits for so much room. Repeat the call while it does.
+  void Want(uint64_t large_write, Micros now);
+  // What a snapshot and a cut would free at most. 0: a write has waited for that in vain.
+  [[nodiscard]] uint64_t CuttableBytes() const { return has_given_up_ ? 0 : cuttable_; }
+  // A write waits for a cut that needs a snapshot.
+  [[nodiscard]] bool wants_snapshot() const { return wants_snapshot_; }
   [[nodiscard]] bool Holds(uint64_t entry_bytes) const {
     return min_free_ == 0 || Left() >= min_free_ / 4 + entry_bytes;
   }
@@ -178,7 +190,9 @@ class DiskRoom {
     const uint64_t all = free_ + unfinished_ + received_ + own_files_;
     return (all - std::min(all, floor)) / 2;
   }
+  [[nodiscard]] uint64_t WantedBytes(uint64_t min_free, uint64_t snapshot) const;
   void Note(const Demand& demand, const disk::SnapshotStore::Room& found);
+  void FollowWaiting(const Demand& demand, uint64_t old_files);
 
   const store::Machine& machine_;
   disk::SnapshotStore& snapshots_;
@@ -198,6 +212,16 @@ class DiskRoom {
   uint64_t log_budget_ = UINT64_MAX;
   uint64_t owed_ = 0;  // room that the next snapshot needs, or the rest of the running one
   uint64_t snapshot_need_ = 0;
+  uint64_t cuttable_ = 0;
+  uint64_t deducted_from_need_ = 0;  // the part of it that snapshot_need_ counts on already
+  struct Waiting {
+    uint64_t bytes;
+    Micros since;
+    Micros until;  // unless Want is called again
+  };
+  std::optional<Waiting> waiting_;
+  bool wants_snapshot_ = false;
+  bool has_given_up_ = false;
   bool running_ = false;
   uint64_t wrote_ = 0;       // bytes that went to the log since the last measurement began
   uint64_t unmeasured_ = 0;  // bytes of the log that free_ may not show

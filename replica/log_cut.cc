@@ -135,6 +135,7 @@ bool LogCut::WorkIsLarge() const {
 // before the next one.
 bool LogCut::DiskNeedsACut() const {
   if (!disk_room_.is_short()) return false;
+  if (disk_room_.wants_snapshot()) return true;
   if (log_bytes_ >= 2 * member_.options.log.keep_bytes || disk_room_.awaits_cut()) return true;
   return disk_room_.full() && member_.now.boot_us - snapshot_tried_at_ >= kFullDiskRetryUs;
 }

@@ -220,6 +220,11 @@ class Member {
   [[nodiscard]] const SnapshotInbox& inbox() const { return inbox_; }
   [[nodiscard]] BatchNumber persisted() const { return persisted_; }
   [[nodiscard]] const LeaderHealth& health() const { return health_; }
+  // The leader holds back a large write, until its own disk and a majority have so much room.
+  void WantDiskRoom(uint64_t bytes) {
+    disk_room_.Want(bytes, now_.boot_us);
+    majority_room_.Want(bytes);
+  }
   [[nodiscard]] const DiskRoom& disk_room() const { return disk_room_; }
   [[nodiscard]] const ShardSpace& space() const { return space_; }
   [[nodiscard]] const MajorityRoom& majority_room() const { return majority_room_; }

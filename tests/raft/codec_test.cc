@@ -77,6 +77,15 @@ TEST(Codec, EveryTruncationIsRefused) {
   }
 }
 
+TEST(Codec, SpaceMessagesMayEndWithOneMoreNumber) {
+  const auto query = Decode(Bytes(SpaceQuery{Term(7), false, 0}));
+  EXPECT_EQ(std::get<SpaceQuery>(query.value()).wanted_bytes, 0U);
+  const std::string report = Bytes(SpaceReport{Term(7), Index(12), 3, 2, 1, true, 4000});
+  EXPECT_EQ(std::get<SpaceReport>(Decode(report).value()).cuttable_bytes, 4000U);
+  EXPECT_FALSE(Decode(report + "x").has_value());
+  EXPECT_FALSE(Decode(Bytes(SpaceQuery{Term(7), false, UINT64_MAX})).has_value());
+}
+
 // Bad input 57: numbers at the end of their range, terms that do not ascend, false counts.
 TEST(Codec, ImpossibleNumbersAreRefused) {
   EXPECT_FALSE(Decode(Bytes(Heartbeat{Term::Max(), Index(1), Round(1)})).has_value());

@@ -452,6 +452,30 @@ TEST(LargeValue, LeavesTheSpaceForTheNextSnapshot) {
   }
 }
 
+// The opposite rule: a write that fits is served. The data does not grow, and the small disks have
+// four times as much.
+TEST(LargeValue, WaitsForACutOfTheLog) {
+  for (uint64_t seed = 1; seed <= NumberFromEnvironment("FULL_SHARD_SEEDS", 8); ++seed) {
+    Rng rng(seed);
+    const size_t bytes = rng.Between(kMinFree, 2 * kMinFree);
+    const uint64_t small = 16 * bytes;
+    const std::vector<uint64_t> layouts[] = {{small},
+                                             {small, small, small},
+                                             {kAmpleDisk, small, small},
+                                             {small, kAmpleDisk, kAmpleDisk}};
+    FillingShard shard(layouts[seed % std::size(layouts)]);
+    for (const NodeId id : shard.Running())
+      shard.Ask(id, {"CONFIG", "SET", "snapshot-log-size", std::to_string(kAmpleDisk)});
+    const Micros pause = rng.OneIn(1, 2) ? 0 : kSecond / 5;
+    for (int turn = 0; turn < 30; ++turn) {
+      ASSERT_EQ(shard.Ask(shard.Leader(), {"SET", std::to_string(turn % 4), Noise(rng, bytes)}),
+                "+OK\r\n")
+          << "seed " << seed << ", write " << turn;
+      shard.Run(pause);
+    }
+  }
+}
+
 TEST(SmallLeader, RefusesAValueThatIsLargerThanItsDisk) {
   FillingShard shard({kAmpleDisk, kAmpleDisk, kAmpleDisk});
   const NodeId leader = shard.Leader();

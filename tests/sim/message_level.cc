@@ -28,9 +28,10 @@ struct MessageLevel {
   static constexpr Level kAny = store::kFirstFeatureLevel;
 
   Level operator()(const raft::Message& message) const {
-    if (std::holds_alternative<raft::SpaceQuery>(message) ||
-        std::holds_alternative<raft::SpaceReport>(message))
-      return store::kSpaceReportLevel;
+    if (const auto* const query = std::get_if<raft::SpaceQuery>(&message))
+      return query->wanted_bytes ? store::kWantedSpaceLevel : store::kSpaceReportLevel;
+    if (const auto* const report = std::get_if<raft::SpaceReport>(&message))
+      return report->cuttable_bytes ? store::kWantedSpaceLevel : store::kSpaceReportLevel;
     const auto* const request = std::get_if<raft::Heartbeat>(&message);
     const auto* const reply = std::get_if<raft::HeartbeatReply>(&message);
     if (reply != nullptr && reply->priority == 0 && reply->fitness != raft::Fitness::kUnknown)

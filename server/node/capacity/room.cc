@@ -411,7 +411,8 @@ uint64_t Room::DiskBytes(const store::CommandRow& row, store::Argv argv, uint64_
 bool Room::ExceedsDisks(uint64_t bytes) const {
   const replica::Member& member = around_.member();
   return member.disk_room().IsLargeWrite(bytes) &&
-         (member.disk_room().IsTooSmallFor(bytes) || bytes > member.majority_room().hoped_bytes());
+         (member.disk_room().IsTooSmallFor(bytes) ||
+          bytes > member.majority_room().bytes_after_cut());
 }
 
 const char* Room::DiskRefusal(const store::CommandRow& row, store::Argv argv,
@@ -424,10 +425,14 @@ const char* Room::DiskRefusal(const store::CommandRow& row, store::Argv argv,
 
 // A small write that is alone always passes, because a voter that is not full has space for it.
 bool Room::MustWaitForDisks(uint64_t bytes) const {
-  const replica::Member& member = around_.member();
+  replica::Member& member = around_.member();
   const uint64_t in_flight = entries_.GrowthInFlight();
-  if (member.disk_room().IsLargeWrite(bytes))
-    return bytes + in_flight > member.majority_room().certain_bytes();
+  if (member.disk_room().IsLargeWrite(bytes)) {
+    const bool waits = member.disk_room().LacksRoomFor(bytes) ||
+                       bytes + in_flight > member.majority_room().certain_bytes();
+    if (waits) member.WantDiskRoom(bytes);
+    return waits;
+  }
   return in_flight != 0 && bytes + in_flight > member.majority_room().bytes();
 }
 

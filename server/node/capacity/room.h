@@ -90,9 +90,11 @@ class Room {
   // Refusal for the disks alone, when a request of so many bytes is about to enter the log.
   [[nodiscard]] const char* DiskRefusal(const store::CommandRow& row, store::Argv argv,
                                         uint64_t bytes) const;
-  // Whether an entry of so many bytes does not fit on this disk, or on those of a majority.
+  // Whether an entry of so many bytes does not fit on this disk, or on those of a majority, even
+  // after a cut of their logs.
   [[nodiscard]] bool ExceedsDisks(uint64_t bytes) const;
-  // Whether a majority may lack the space for so many bytes beside the writes under way.
+  // Whether a majority may lack the space for so many bytes beside the writes under way. For a
+  // large write, that includes this node, and the members are asked to cut their logs.
   [[nodiscard]] bool MustWaitForDisks(uint64_t bytes) const;
   // Whether this node lacks the memory for the copies of a request of so many bytes, while its
   // clients hold `buffered` bytes, and evictions would not help.
