@@ -221,6 +221,35 @@ void PausedMachineGetsItsRepeats(Lab& lab) {
   ExpectHeard(lab, subscriber, "a");
 }
 
+// The opposite rule: a subscriber whose messages all arrive stays connected. They exceed the
+// sender's buffer, but its link has them.
+void PausedNodeKeepsItsSubscribers(Lab& lab) {
+  const std::vector<NodeId> followers = BeginWithFollowers(lab);
+  const Subscriber subscriber(lab, followers[0]);
+  lab.node(followers[1]).config().machine_memory = uint64_t{128} << 20;
+  // Until the receiver has caught up, its own link is slower than the way through a third node.
+  lab.network().Slow(followers[1], followers[0], lab.Random(0, 300 * kMsUs));
+  lab.node(followers[0]).Pause(8 * kSecondUs);
+  lab.Run(lab.Random(0, 5 * kSecondUs));
+  Publish(lab, followers[1], "a");
+  for (int i = 0; i < 6; ++i)
+    Publish(lab, followers[1], std::string(size_t{1} << 20, 'x'), "other");
+  lab.Run(11 * kSecondUs);
+  ExpectHeard(lab, subscriber, "a");
+}
+
+// The link stays open, and delivers nothing.
+void GapIsToldThroughAThirdNode(Lab& lab) {
+  const std::vector<NodeId> followers = BeginWithFollowers(lab);
+  const Subscriber subscriber(lab, followers[0]);
+  lab.node(followers[1]).config().machine_memory = uint64_t{128} << 20;
+  lab.network().Slow(followers[1], followers[0], 60 * kSecondUs);
+  for (int i = 0; i < 6; ++i)
+    Publish(lab, followers[1], std::string(size_t{1} << 20, 'x'), "other");
+  lab.Run(10 * kSecondUs);
+  ExpectHeard(lab, subscriber, " and the end");
+}
+
 // No message follows the lost ones.
 void GapDisconnectsEarlierSubscribers(Lab& lab) {
   const std::vector<NodeId> followers = BeginWithFollowers(lab);
@@ -344,7 +373,9 @@ constexpr Scenario kScenarios[] = {
     {301, "messages pass a lasting partition between followers", MessagesPassALastingPartition},
     {302, "a repeat reaches no later subscriber", RepeatsReachNoLaterSubscriber},
     {302, "but one whose machine was paused", PausedMachineGetsItsRepeats},
+    {302, "a paused node keeps its subscribers", PausedNodeKeepsItsSubscribers},
     {303, "a gap disconnects the subscribers from before it", GapDisconnectsEarlierSubscribers},
+    {303, "also if only a third node can tell of it", GapIsToldThroughAThirdNode},
     {303, "so does a snapshot", SnapshotDisconnectsSubscribers},
     {303, "so does SPUBLISH at a former owner of the slot", StaleOwnerReportsItsShardMessages},
     {304, "a node that has just started passes its messages on", RestartedNodePassesItsMessagesOn},

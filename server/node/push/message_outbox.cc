@@ -200,14 +200,18 @@ void MessageOutbox::Dequeue(Receiver& receiver) {
 void MessageOutbox::Lose(Receiver& receiver) {
   while (!receiver.queue.empty()) Dequeue(receiver);
   receiver.unsent = ++receiver.first;
+  receiver.on_link_from.reset();
   receiver.lost_at = around_.now().boot_us;
+}
+
+uint64_t MessageOutbox::MostBytes() const {
+  const uint64_t memory = around_.config().machine_memory;
+  return memory == 0 ? kMostBytes : std::clamp(memory / kMemoryShare, kLeastBytes, kMostBytes);
 }
 
 // Before this node has caught up, it may not know of other shards at all.
 void MessageOutbox::Trim() {
-  const uint64_t memory = around_.config().machine_memory;
-  const uint64_t most =
-      memory == 0 ? kMostBytes : std::clamp(memory / kMemoryShare, kLeastBytes, kMostBytes);
+  const uint64_t most = MostBytes();
   for (; !kept_.empty(); kept_.pop_front()) {
     const Kept& oldest = kept_.front();
     const bool is_needed = oldest.queues > 0 || !has_caught_up_;
@@ -216,6 +220,12 @@ void MessageOutbox::Trim() {
     for (auto it = receivers_.begin(); oldest.queues > 0; ++it) {
       Receiver& receiver = it->second;
       if (receiver.queue.empty() || receiver.queue.front() != &oldest) continue;
+      if (receiver.link() != receiver.id || receiver.first == receiver.unsent) {
+        receiver.on_link_from.reset();
+      } else if (!receiver.on_link_from) {
+        receiver.on_link_from = Beginning{receiver.first, receiver.lost_at};
+        receiver.answers_since.reset();
+      }
       Dequeue(receiver);
       receiver.lost_at = std::max(receiver.lost_at.value_or(0), oldest.at);
     }
@@ -235,22 +245,35 @@ bool MessageOutbox::Reaches(const Receiver& receiver) const {
   return around_.wire().IsConnected(id) && !liveness_.IsSilent(id) && !liveness_.IsUnheardBy(id);
 }
 
+Micros MessageOutbox::Patience() const {
+  return std::max(kStalledUs, 2 * around_.member().core().election_timeout_us());
+}
+
 void MessageOutbox::Route(Receiver& receiver, NodeId via) {
+  const NodeId former_link = receiver.link();
   receiver.via = via;
-  receiver.unsent = receiver.first;
-  receiver.bytes_under_way = 0;
+  if (receiver.link() != former_link) {
+    Rewind(receiver);
+    receiver.on_link_from.reset();
+  }
+  receiver.answers_since.reset();
   receiver.probe_at = 0;
   receiver.progress_at = around_.now().boot_us;
 }
 
+void MessageOutbox::Rewind(Receiver& receiver) {
+  receiver.unsent = receiver.first;
+  receiver.bytes_under_way = 0;
+}
+
 void MessageOutbox::ChooseRoute(Receiver& receiver) {
   const bool is_direct = receiver.via == receiver.id;
-  const Micros patience = std::max(kStalledUs, 2 * around_.member().core().election_timeout_us());
-  const bool is_stalled = around_.now().boot_us - receiver.progress_at > patience;
+  const bool is_stalled = around_.now().boot_us - receiver.progress_at > Patience();
   if (Reaches(receiver)) {
     // The receipt may have been lost with the other node's link.
-    if (!is_direct || (is_stalled && around_.wire().QueuedBytes(receiver.id) == 0))
-      Route(receiver, receiver.id);
+    const bool repeats = is_stalled && around_.wire().QueuedBytes(receiver.id) == 0;
+    if (repeats) Rewind(receiver);
+    if (!is_direct || repeats) Route(receiver, receiver.id);
   } else if (is_direct || (receiver.via != NodeId() && is_stalled)) {
     Route(receiver, NodeId());
   }
@@ -264,10 +287,9 @@ void MessageOutbox::Probe(Receiver& receiver) {
   const bool has_route = receiver.via != NodeId();
   if (now < receiver.probe_at || (has_route && !receiver.queue.empty())) return;
   receiver.probe_at = now + (waited < kProbeOftenForUs ? kProbeEveryUs : kStalledUs);
-  const NumberedMessage probe = HeaderFor(receiver);
   const auto send = [&](NodeId via) {
     if (around_.wire().IsConnected(via) && around_.wire().QueuedBytes(via) < kPublishedBytes)
-      around_.wire().SendToPeer(via, probe);
+      around_.wire().SendToPeer(via, HeaderFor(receiver, via));
   };
   // A third node may know its feature level, and passes the probe on only if that allows it.
   if (receiver.form == Form::kNumbered) send(has_route ? receiver.via : receiver.id);
@@ -288,12 +310,16 @@ void MessageOutbox::Probe(Receiver& receiver) {
 
 void MessageOutbox::SendUnsent(Receiver& receiver) {
   PeerWire& wire = around_.wire();
-  const NodeId via = receiver.via;
-  while (via != NodeId() && receiver.unsent < receiver.end() &&
+  const NodeId via = receiver.link();
+  const bool is_silent = receiver.via == NodeId();
+  if (is_silent && (receiver.form != Form::kNumbered || !wire.IsConnected(via))) return;
+  // A silent link may never deliver, so a small node gives it less of its memory.
+  const uint64_t most_queued = is_silent ? 2 * MostBytes() : kPublishedBytes;
+  while (receiver.unsent < receiver.end() &&
          (via == receiver.id || receiver.bytes_under_way < kCarriedBytes) &&
-         wire.QueuedBytes(via) < kPublishedBytes) {
+         wire.QueuedBytes(via) < most_queued) {
     const Kept& kept = *receiver.queue[receiver.unsent - receiver.first];
-    PeerMessage message = HeaderFor(receiver);
+    PeerMessage message = HeaderFor(receiver, via);
     auto& numbered = std::get<NumberedMessage>(message);
     numbered.number = receiver.unsent++;
     numbered.age_us = AgeOf(kept.at);
@@ -310,10 +336,14 @@ void MessageOutbox::SendPlain(NodeId to, const Published& message) {
   if (wire.IsConnected(to) && wire.QueuedBytes(to) < kPublishedBytes) wire.SendToPeer(to, message);
 }
 
-NumberedMessage MessageOutbox::HeaderFor(const Receiver& receiver) const {
+// Through a third node, the message would overtake those on the receiver's own link.
+NumberedMessage MessageOutbox::HeaderFor(const Receiver& receiver, NodeId via) const {
+  const Beginning beginning = via != receiver.id && receiver.on_link_from
+                                  ? *receiver.on_link_from
+                                  : Beginning{receiver.first, receiver.lost_at};
   return {.stream = {around_.config().node_id, start_, receiver.id},
-          .first = receiver.first,
-          .lost_age_us = receiver.lost_at ? AgeOf(*receiver.lost_at) + 1 : 0};
+          .first = beginning.first,
+          .lost_age_us = beginning.lost_at ? AgeOf(*beginning.lost_at) + 1 : 0};
 }
 
 // The receiver's clock may be slower, and must not take a message for older than it is.
@@ -329,21 +359,31 @@ void MessageOutbox::OnReceipt(NodeId from, const MessageReceipt& receipt) {
   if (receipt.stream.start != start_ || found == receivers_.end()) return;
   Receiver& receiver = found->second;
   if (receipt.next > receiver.end()) return;
+  const Micros now = around_.now().boot_us;
   receiver.form = Form::kNumbered;
   if (receipt.next > receiver.confirmed) {
     receiver.confirmed = receipt.next;
-    receiver.progress_at = around_.now().boot_us;
+    receiver.progress_at = now;
+    receiver.answers_since.reset();
   }
+  if (receiver.confirmed >= receiver.first) receiver.on_link_from.reset();
   while (receiver.first < receiver.confirmed) Dequeue(receiver);
-  if (receiver.via == NodeId() && around_.wire().IsConnected(from)) Route(receiver, from);
+  if (receiver.via == NodeId() && around_.wire().IsConnected(from)) {
+    // The receiver runs again, so a link that works will soon deliver.
+    receiver.answers_since = receiver.answers_since.value_or(now);
+    if (from == receiver.id || !receiver.on_link_from || now - *receiver.answers_since > Patience())
+      Route(receiver, from);
+  }
   SendUnsent(receiver);
   Trim();
 }
 
 void MessageOutbox::OnLinkReset(NodeId peer) {
   for (auto& [id, receiver] : receivers_) {
-    if (receiver.via != peer) continue;
-    Route(receiver, NodeId());
+    if (receiver.link() != peer) continue;
+    Rewind(receiver);
+    receiver.on_link_from.reset();
+    if (receiver.via != NodeId()) Route(receiver, NodeId());
     wake_at_ = std::min(wake_at_, tick_at_);
   }
 }

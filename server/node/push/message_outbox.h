@@ -4,8 +4,10 @@
 // until that node has confirmed them (docs/decisions/0051-numbered-messages.md).
 //
 //   the link works    they leave at once. After a reset, the unconfirmed ones are repeated.
-//   it does not       probes look for a third node that reaches the receiver, and they go that way
-//   the buffer ends   the oldest are dropped, and the receiver learns how old its gap is
+//   it does not       probes look for a third node that reaches the receiver, and they go that way.
+//                     Until then, an open link still gets them, because the receiver may only pause
+//   the buffer ends   the oldest are dropped, and the receiver learns how old its gap is. But no
+//                     third node tells it so while the link may still deliver them
 #pragma once
 
 #include <deque>
@@ -73,6 +75,12 @@ class MessageOutbox {
     size_t bytes = 0;
     uint32_t queues = 0;  // that have it
   };
+  // What a header says about a receiver's oldest message.
+  struct Beginning {
+    uint64_t first;
+    std::optional<Micros> lost_at;
+  };
+
   struct Receiver {
     NodeId id;
     Form form = Form::kUnknown;
@@ -85,11 +93,17 @@ class MessageOutbox {
     std::optional<Micros> lost_at{};  // of the newest message that was dropped unconfirmed
     NodeId via{};                     // the node itself, a third one, or none
     NodeId last_tried{};              // as a third node
+    // From before the loss of messages that have left the buffer, but that its open link still has.
+    std::optional<Beginning> on_link_from{};
+    // It has answered through a third node since then, while that link delivered nothing.
+    std::optional<Micros> answers_since{};
     size_t bytes_under_way = 0;
     Micros progress_at = 0;
     Micros probe_at = 0;
 
     [[nodiscard]] uint64_t end() const { return first + queue.size(); }
+    // The node whose link gets its messages.
+    [[nodiscard]] NodeId link() const { return via == NodeId() ? id : via; }
     [[nodiscard]] bool Takes(Scope scope) const {
       return scope == Scope::kAll || scope == (far_since ? Scope::kOtherShards : Scope::kOwnShard);
     }
@@ -104,15 +118,18 @@ class MessageOutbox {
   void Enqueue(Receiver& receiver, Kept& kept);
   static void Dequeue(Receiver& receiver);
   void Lose(Receiver& receiver);
+  [[nodiscard]] uint64_t MostBytes() const;
   void Trim();
 
   [[nodiscard]] bool Reaches(const Receiver& receiver) const;
+  [[nodiscard]] Micros Patience() const;
   void Route(Receiver& receiver, NodeId via);
+  static void Rewind(Receiver& receiver);
   void ChooseRoute(Receiver& receiver);
   void Probe(Receiver& receiver);
   void SendUnsent(Receiver& receiver);
   void SendPlain(NodeId to, const Published& message);
-  [[nodiscard]] NumberedMessage HeaderFor(const Receiver& receiver) const;
+  [[nodiscard]] NumberedMessage HeaderFor(const Receiver& receiver, NodeId via) const;
   [[nodiscard]] uint64_t AgeOf(Micros at) const;
 
   Surroundings& around_;
