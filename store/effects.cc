@@ -62,7 +62,7 @@ void ReplicateValue(Call& call, const Record& record) {
         ->ForEach(call.now(), [&](const HashField& field) { ReplicateField(call, key, field); });
   } else {
     std::string dump;
-    SaveRdb(record, call.now(), dump);
+    SaveRdb(record, call.now(), call.feature_level(), dump);
     PutRdbFooter(dump, kRdbVersion);
     call.Replicate({"RESTORE", key, "0", dump, "REPLACE"});
   }

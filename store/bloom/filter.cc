@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/deduct.h"
 #include "base/prefetch.h"
 #include "store/tree/block_sizes.h"
 
@@ -106,6 +107,7 @@ bool Filter::Has(const Probes& item) const {
 }
 
 void Filter::ReadBits(size_t layer, uint64_t offset, uint64_t count, std::string& out) const {
+  KV_CHECK(offset + count <= layers()[layer].bytes);
   const size_t first_page = FirstPageOf(layer);
   for (const uint64_t end = offset + count; offset < end;) {
     const size_t bytes = std::min(end - offset, kPageBytes - offset % kPageBytes);
@@ -135,6 +137,7 @@ void Filter::CopyDirectory(std::span<const Layer> more) {
     head.page_count += static_cast<uint32_t>(PagesOf(layer));
     bytes_ += layer.bytes;
   }
+  KV_CHECK(head.layer_count <= kMaxLayers && bytes_ <= kMaxFilterBytes);
   directory_ = new (heap().Allocate(head.BlockBytes())) Directory(head);
   std::ranges::uninitialized_fill(directory_->pages(), nullptr);
   std::ranges::uninitialized_copy(more, directory_->layers().last(more.size()));
@@ -149,11 +152,15 @@ void Filter::CopyDirectory(std::span<const Layer> more) {
 }
 
 void Filter::Release(Page* page) {
-  if (page != nullptr && --page->owners == 0) heap().Free(page, page->BlockBytes());
+  if (page == nullptr) return;
+  Deduct(page->owners, 1);
+  if (page->owners == 0) heap().Free(page, page->BlockBytes());
 }
 
 void Filter::Release(Directory* directory) {
-  if (directory == nullptr || --directory->owners > 0) return;
+  if (directory == nullptr) return;
+  Deduct(directory->owners, 1);
+  if (directory->owners > 0) return;
   for (Page* const page : directory->pages()) Release(page);
   heap().Free(directory, directory->BlockBytes());
 }
@@ -166,6 +173,7 @@ Filter::Page* Filter::CopyOf(const Page& page) {
 }
 
 uint64_t& Filter::WritableWord(const Layer& layer, size_t first_page, uint64_t offset) {
+  KV_CHECK(directory_->owners == 1 && offset < layer.bytes);
   Page*& page = directory_->pages()[first_page + offset / kPageBytes];
   if (page == nullptr) {
     const size_t bytes =
@@ -207,6 +215,7 @@ void Filter::Add(const Probes& item) {
 }
 
 void Filter::WriteBits(size_t layer, uint64_t offset, std::string_view bits) {
+  KV_CHECK(offset + bits.size() <= layers()[layer].bytes);
   if (directory_->owners > 1) CopyDirectory({});
   const size_t first_page = FirstPageOf(layer);
   while (!bits.empty()) {

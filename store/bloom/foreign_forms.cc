@@ -2,6 +2,8 @@
 #include "store/bloom/foreign_forms.h"
 
 #include <algorithm>
+#include <array>
+#include <bit>
 #include <utility>
 
 namespace kvorum::store::bloom {
@@ -14,6 +16,10 @@ constexpr uint64_t kFixedOptions = 13;
 // valkey-bloom's bits follow a version, their size, the number of hashes and the seed.
 constexpr uint8_t kBitmapVersion = 1;
 constexpr size_t kBitmapHeaderBytes = 45;
+// valkey-bloom refuses a filter with any other seed, unless it is marked as random.
+constexpr std::array<uint8_t, 32> kFixedSeed{89,  15,  245, 34,  234, 120, 17,  218, 167, 20, 216,
+                                             9,   59,  62,  123, 217, 29,  137, 138, 115, 62, 152,
+                                             136, 135, 48,  127, 151, 205, 40,  7,   51,  131};
 
 uint64_t OptionsOf(const Shape& shape) { return shape.scales ? kScalingOptions : kFixedOptions; }
 
@@ -62,14 +68,23 @@ bool LoadOfValkey(RdbReader& in, Filter& filter) {
               TakeModuleDouble(in), TakeModuleUnsigned(in) != 0};
   std::string room;
   for (uint64_t i = 0; i < layers; ++i, error_rate *= shape.tightening) {
+    Layer layer{.error_rate = error_rate};
+    const auto take_counts = [&] {
+      layer.capacity = TakeModuleUnsigned(in);
+      layer.items = i + 1 == layers ? TakeModuleUnsigned(in) : layer.capacity;
+    };
+    // Dumps from before kValkeyBloomLevel have the counts behind the bits.
+    const bool counts_lead = in.level() >= kValkeyBloomLevel &&
+                             RdbReader(in).Length() == std::to_underlying(ModuleField::kUnsigned);
+    if (counts_lead) take_counts();
     Reader bitmap(TakeModuleString(in, room));
     const uint8_t version = bitmap.U8();
-    Layer layer{.bytes = bitmap.U64(), .error_rate = error_rate, .hashes = bitmap.U32()};
+    layer.bytes = bitmap.U64();
+    layer.hashes = bitmap.U32();
     bitmap.Take(shape.seed.size()).copy(shape.seed.data(), shape.seed.size());
     const std::string_view bits = bitmap.Take(layer.bytes);
     layer.bits = 8 * layer.bytes;
-    layer.capacity = TakeModuleUnsigned(in);
-    layer.items = i + 1 == layers ? TakeModuleUnsigned(in) : layer.capacity;
+    if (!counts_lead) take_counts();
     if (version != kBitmapVersion || !bitmap.Done() || expansion != shape.expansion ||
         (i > 0 && shape.seed != filter.shape().seed) ||
         !AddLoadedLayer(shape, layer, bits, in, filter))
@@ -80,8 +95,10 @@ bool LoadOfValkey(RdbReader& in, Filter& filter) {
 
 class FilterWriter final : public RdbValueWriter {
  public:
-  explicit FilterWriter(const Filter& filter)
-      : filter_(filter), is_redis_(filter.shape().origin == Origin::kRedis) {}
+  FilterWriter(const Filter& filter, FeatureLevel level)
+      : filter_(filter),
+        is_redis_(filter.shape().origin == Origin::kRedis),
+        is_like_valkey_(!is_redis_ && level >= kValkeyBloomLevel) {}
 
   [[nodiscard]] RdbType type() const override { return RdbType::kModule; }
   bool Next(size_t budget, std::string& out) override {
@@ -94,9 +111,8 @@ class FilterWriter final : public RdbValueWriter {
       filter_.ReadBits(layer_, std::exchange(offset_, offset_ + bytes), bytes, out);
       if (offset_ < layer.bytes) return true;
       offset_ = 0;
+      if (!is_like_valkey_) PutCounts(layer, out);
       ++layer_;
-      if (!is_redis_) PutModuleUnsigned(out, layer.capacity);
-      if (is_redis_ || layer_ == filter_.size()) PutModuleUnsigned(out, layer.items);
     } while (layer_ < filter_.size() && out.size() - begin < budget);
     if (layer_ == filter_.size()) PutModuleField(out, ModuleField::kEnd);
     return layer_ < filter_.size();
@@ -116,7 +132,13 @@ class FilterWriter final : public RdbValueWriter {
     PutModuleUnsigned(out, shape.scales ? shape.expansion : 0);
     PutModuleDouble(out, filter_.layers()[0].error_rate);
     PutModuleDouble(out, shape.tightening);
-    PutModuleUnsigned(out, shape.has_random_seed ? 1 : 0);
+    const bool is_fixed = std::bit_cast<std::array<uint8_t, 32>>(shape.seed) == kFixedSeed;
+    PutModuleUnsigned(out, (is_like_valkey_ ? !is_fixed : shape.has_random_seed) ? 1 : 0);
+  }
+
+  void PutCounts(const Layer& layer, std::string& out) const {
+    if (!is_redis_) PutModuleUnsigned(out, layer.capacity);
+    if (is_redis_ || layer_ + 1 == filter_.size()) PutModuleUnsigned(out, layer.items);
   }
 
   void BeginLayer(const Layer& layer, std::string& out) const {
@@ -129,6 +151,7 @@ class FilterWriter final : public RdbValueWriter {
       PutModuleUnsigned(out, 0);
       return BeginModuleString(out, layer.bytes);
     }
+    if (is_like_valkey_) PutCounts(layer, out);
     BeginModuleString(out, kBitmapHeaderBytes + layer.bytes);
     PutU8(out, kBitmapVersion);
     PutU64(out, layer.bytes);
@@ -138,6 +161,7 @@ class FilterWriter final : public RdbValueWriter {
 
   const Filter& filter_;
   bool is_redis_;
+  bool is_like_valkey_;
   size_t layer_ = 0;
   uint64_t offset_ = 0;
 };
@@ -150,9 +174,8 @@ bool LoadFilter(RdbType /*type*/, RdbReader& in, Filter& filter) {
   return is_valid && TakeModuleField(in, ModuleField::kEnd);
 }
 
-std::unique_ptr<RdbValueWriter> WriteFilter(const Collection& filter,
-                                            const RdbPurpose& /*purpose*/) {
-  return std::make_unique<FilterWriter>(static_cast<const Filter&>(filter));
+std::unique_ptr<RdbValueWriter> WriteFilter(const Collection& filter, const RdbPurpose& purpose) {
+  return std::make_unique<FilterWriter>(static_cast<const Filter&>(filter), purpose.level);
 }
 
 std::string ChunkHeader(const Filter& filter) {

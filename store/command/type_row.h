@@ -89,7 +89,7 @@ struct TypeRow {
 [[nodiscard]] const TypeRow* FindType(ModuleId id);
 
 // Appends the RDB type and the value, without elements that have expired by `now`.
-void SaveRdb(const Record& record, UnixMs now, std::string& out);
+void SaveRdb(const Record& record, UnixMs now, FeatureLevel level, std::string& out);
 
 // For TypeRow::create and load_rdb.
 template <class Value>

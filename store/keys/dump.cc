@@ -28,7 +28,7 @@ void Dump(Call& call) {
   if (!call.reply.wanted() || !call.ReserveScratch(record->DataBytes())) return;
   call.Charge(price::Walks(record->DataBytes()) / 2);
   std::string out;
-  SaveRdb(*record, call.now(), out);
+  SaveRdb(*record, call.now(), call.feature_level(), out);
   const bool new_form = out.front() == static_cast<char>(RdbType::kHashWithDeadlines);
   PutRdbFooter(out, new_form ? kRdbVersionOfValkey : kRdbVersion);
   call.reply.Bulk(out);
@@ -194,13 +194,14 @@ static_assert(ValidRows(kRows));
 
 }  // namespace
 
-void SaveRdb(const Record& record, UnixMs now, std::string& out) {
+void SaveRdb(const Record& record, UnixMs now, FeatureLevel level, std::string& out) {
   if (record.is_string()) {
     Digits digits;
     PutU8(out, static_cast<uint8_t>(RdbType::kString));
     return PutRdbString(out, record.Text(digits));
   }
-  const auto writer = FindType(record.type())->write_rdb(*record.collection(), {.now = now});
+  const auto writer =
+      FindType(record.type())->write_rdb(*record.collection(), {.now = now, .level = level});
   PutU8(out, static_cast<uint8_t>(writer->type()));
   writer->Next(SIZE_MAX, out);
 }

@@ -15,6 +15,8 @@ struct RdbPurpose {
   RdbForm form = RdbForm::kCommon;
   // DUMP leaves out the elements that have expired by then. A file has them all.
   std::optional<UnixMs> now{};
+  // A command's output is replicated behaviour.
+  FeatureLevel level = kFeatureLevel;
 };
 
 // Writes one collection as an RDB value, and can pause.

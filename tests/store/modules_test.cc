@@ -214,6 +214,34 @@ TEST_F(ForeignForms, AFilterOfValkeyHasItsBits) {
   EXPECT_EQ(Line("BF.EXISTS copy 99"), "(integer) 1");
 }
 
+// valkey-bloom 1.0.1 has saved this after BF.INSERT k CAPACITY 10 ERROR 0.01 TIGHTENING 0.5 SEED
+// <the bytes 0 to 31> ITEMS hello.
+TEST_F(ForeignForms, AFilterOfValkeyMovesInBothDirections) {
+  const std::string seed =
+      FromHex("000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f");
+  const std::string value =
+      FromHex(
+          "07816e5a2899f96dac0102010202047b14ae47e17a843f04000000000000e03f0201020a02010539"
+          "010c0000000000000007000000") +
+      seed + FromHex("00002020200000010020000000");
+  std::string of_valkey = value;
+  PutRdbFooter(of_valkey, kRdbVersion);
+  const Words insert{"BF.INSERT",  "own", "CAPACITY", "10", "ERROR", "0.01",
+                     "TIGHTENING", "0.5", "SEED",     seed, "ITEMS", "hello"};
+  EXPECT_EQ(Run({"RESTORE", "k", "0", of_valkey}), "OK");
+  EXPECT_EQ(store_.Bytes({"BF.MEXISTS", "k", "hello", "other"}), "*2\r\n:1\r\n:0\r\n");
+  Run(insert);
+  EXPECT_EQ(resp::ValuesIn(store_.Bytes({"DUMP", "own"}))[0], of_valkey);
+
+  Store older({}, kValkeyBloomLevel - 1);
+  older.Run(insert);
+  EXPECT_EQ(older.Run({"RESTORE", "k", "0", of_valkey}), "(error) ERR Bad data format");
+  const std::string of_older = resp::ValuesIn(older.Bytes({"DUMP", "own"}))[0];
+  EXPECT_EQ(older.Run({"RESTORE", "k", "0", of_older}), "OK");
+  EXPECT_EQ(Run({"RESTORE", "k", "0", of_older, "REPLACE"}), "OK");
+  EXPECT_EQ(resp::ValuesIn(store_.Bytes({"DUMP", "k"}))[0], of_valkey);
+}
+
 class ImportedJson : public testing::Test {
  protected:
   // Returns the import's trouble.
