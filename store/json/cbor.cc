@@ -14,10 +14,13 @@ namespace {
 
 class CborParser {
  public:
-  CborParser(std::string_view bytes, uint64_t most_bytes, std::string& out)
-      : in_(bytes), most_bytes_(std::min<uint64_t>(most_bytes, INT32_MAX)), out_(out) {}
+  CborParser(std::string_view bytes, uint64_t most_bytes, std::string& out, Scratch& scratch)
+      : in_(bytes),
+        most_bytes_(std::min<uint64_t>(most_bytes, INT32_MAX)),
+        out_(out),
+        scratch_(scratch) {}
 
-  bool Run() { return TakeValue(0) && in_.Done(); }
+  bool Run() { return TakeValue(0) && in_.Done() && scratch_.TakeValue(out_, 0); }
 
  private:
   enum class Major : uint8_t { kUnsigned, kNegative, kBytes, kText, kArray, kMap, kTag, kSimple };
@@ -28,6 +31,8 @@ class CborParser {
   };
   static constexpr uint8_t kOneByteFollows = 24;
   static constexpr uint8_t kEightBytesFollow = 27;
+
+  bool HasRoom() { return out_.size() <= most_bytes_ && scratch_.AllowsPacked(out_.size()); }
 
   Head TakeHead() {
     const uint8_t first = in_.U8();
@@ -53,7 +58,7 @@ class CborParser {
 
   bool TakeValue(size_t depth) {
     const Head head = TakeHead();
-    if (!in_.ok() || out_.size() > most_bytes_) return false;
+    if (!in_.ok() || !HasRoom()) return false;
     switch (head.major) {
       case Major::kUnsigned:
         PackUnsigned(out_, head.argument);
@@ -96,7 +101,9 @@ class CborParser {
       if ((is_map && !TakeText(TakeHead())) || !TakeValue(depth)) return false;
     }
     // No server writes a name twice.
-    if (is_map) return EndObject(out_, begin, head.argument) == 0;
+    if (is_map)
+      return scratch_.AllowsObject(out_.size(), head.argument) &&
+             EndObject(out_, begin, head.argument) == 0;
     EndContainer(out_, begin, head.argument);
     return true;
   }
@@ -124,7 +131,7 @@ class CborParser {
     for (size_t at = 0; at < bytes.size(); at += form->bytes) {
       uint64_t bits = 0;
       std::memcpy(&bits, bytes.data() + at, form->bytes);
-      if (out_.size() > most_bytes_) return false;
+      if (!HasRoom()) return false;
       if (form->type) {
         const std::optional<double> exact = DecodeFloat(bits, *form->type);
         if (!exact || !PackFloat(ShortestIn(*form->type, *exact))) return false;
@@ -141,12 +148,13 @@ class CborParser {
   Reader in_;
   uint64_t most_bytes_;
   std::string& out_;
+  Scratch& scratch_;
 };
 
 }  // namespace
 
-bool ParseCbor(std::string_view bytes, uint64_t most_bytes, std::string& out) {
-  return CborParser(bytes, most_bytes, out).Run();
+bool ParseCbor(std::string_view bytes, uint64_t most_bytes, std::string& out, Scratch& scratch) {
+  return CborParser(bytes, most_bytes, out, scratch).Run();
 }
 
 }  // namespace kvorum::store::json

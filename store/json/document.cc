@@ -5,6 +5,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/deduct.h"
 #include "store/json/limits.h"
 #include "store/json/printer.h"
 #include "store/json/utf8.h"
@@ -145,8 +146,13 @@ bool Document::LoadItem(std::string_view element, std::optional<Item>& last) {
 }
 
 void Document::Count(const Extent& extent, int sign) {
-  text_bytes_ += static_cast<uint32_t>(extent.text_bytes * sign);
-  values_ += static_cast<uint32_t>(extent.values * sign);
+  if (sign < 0) {
+    Deduct(text_bytes_, extent.text_bytes);
+    return Deduct(values_, extent.values);
+  }
+  KV_CHECK(extent.text_bytes <= UINT32_MAX - text_bytes_ && extent.values <= extent.text_bytes);
+  text_bytes_ += static_cast<uint32_t>(extent.text_bytes);
+  values_ += static_cast<uint32_t>(extent.values);
 }
 
 void Document::ShareTo(Document& copy) {

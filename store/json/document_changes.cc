@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/check.h"
 #include "store/json/document.h"
 #include "store/json/limits.h"
 #include "store/json/printer.h"
@@ -72,7 +73,11 @@ class Document::Spreader {
   };
 
   void AddName(std::string_view key, uint64_t number) {
-    if (!document_.spread_->names.empty()) return (void)document_.AddName(key, number);
+    if (!document_.spread_->names.empty()) {
+      const bool is_new = document_.AddName(key, number);
+      KV_CHECK(is_new);
+      return;
+    }
     new_names_.push_back({Names::HashOf(key), name_bytes_.size()});
     PutString(name_bytes_, key);
     PutVarint(name_bytes_, number);
@@ -103,6 +108,21 @@ class Document::Spreader {
   std::vector<NewName> new_names_;
   std::string name_bytes_;
 };
+
+// The lists may double, and a name is stored twice: in its item, and in the tree of names.
+uint64_t Document::BytesToSpread(Node value) {
+  constexpr uint64_t kContainerBytes = 160;
+  constexpr uint64_t kMemberBytes = 96;
+  constexpr uint64_t kCopiesOfName = 4;
+  if (!Spreader::IsLarge(value.bytes())) return 0;
+  uint64_t bytes = kContainerBytes;
+  Child child;
+  for (Children children(value); children.Next(child);) {
+    if (value.tag() == Tag::kObject) bytes += kMemberBytes + kCopiesOfName * child.name.size();
+    bytes += BytesToSpread(child.node);
+  }
+  return bytes;
+}
 
 // Where a value is stored.
 struct Document::Spot {
@@ -225,6 +245,7 @@ void Document::ReplaceChildren(Places places, uint64_t place, uint64_t removed,
   // The commas.
   Count({.text_bytes = std::max<uint64_t>(after, 1)}, 1);
   Count({.text_bytes = std::max<uint64_t>(before, 1)}, -1);
+  KV_CHECK(removed <= before && values_ > after);
   if (parent.is_spread()) return ReplaceItems(parent, places.size() + 1, place, removed, added);
 
   const auto skip = [has_names](const char* at, uint64_t children) {
@@ -257,7 +278,8 @@ void Document::ReplaceItems(Node parent, size_t depth, uint64_t place, uint64_t 
   for (const char* at = added.data(); at != added.data() + added.size(); at = EndOf(at)) {
     if (has_names) {
       item.name = TakeString(at);
-      AddName(MemberKey(item.container, item.name), item.serial);
+      const bool is_new = AddName(MemberKey(item.container, item.name), item.serial);
+      KV_CHECK(is_new);
     }
     element.clear();
     item.PutHead(element);

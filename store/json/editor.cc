@@ -130,6 +130,7 @@ void Editor::AppendText(Places string, std::string_view suffix) {
 void Editor::Merge(PlaceList& places, Node patch) {
   std::string value;
   if (patch.kind() != Kind::kObject || document_.At(places).kind() != Kind::kObject) {
+    value.reserve(patch.bytes().size());
     PackWithoutNulls(patch, value);
     return Replace(places, value);
   }
@@ -142,6 +143,7 @@ void Editor::Merge(PlaceList& places, Node patch) {
       places.pop_back();
     } else if (!removes) {
       value.clear();
+      value.reserve(member.node.bytes().size());
       PackWithoutNulls(member.node, value);
       AddMember(places, member.name, value);
     }

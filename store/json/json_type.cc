@@ -29,8 +29,10 @@ bool LoadDocument(RdbType /*type*/, RdbReader& in, Document& document) {
   const std::string_view bytes = TakeModuleString(in, room);
   if (!TakeModuleField(in, ModuleField::kEnd)) return false;
   std::string value;
-  const bool is_valid =
-      is_text ? Parse(bytes, value).empty() : ParseCbor(bytes, in.expansion_left(), value);
+  Scratch scratch(in.most_scratch());
+  const bool is_valid = is_text ? Parse(bytes, value, nullptr, scratch).empty()
+                                : ParseCbor(bytes, in.expansion_left(), value, scratch);
+  if (scratch.has_failed()) return in.Expand(in.expansion_left() + 1);
   if (!in.Expand(value.size()) || !is_valid) return false;
   const Extent extent = ExtentOf(Node(value.data()));
   if (extent.text_bytes > kMaxTextBytes) return false;

@@ -21,6 +21,7 @@ using PackedMembers = absl::InlinedVector<PackedMember, 16>;
 
 PackedMembers MembersOf(const char* object) {
   PackedMembers members;
+  members.reserve(FixedAt<uint32_t>(object + kCountAt));
   const char* at = object + kContainerHeaderBytes;
   for (auto left = FixedAt<uint32_t>(object + kCountAt); left > 0; --left) {
     const char* const begin = at;

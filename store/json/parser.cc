@@ -14,13 +14,18 @@ namespace {
 
 class TextParser {
  public:
-  TextParser(std::string_view text, std::string& out)
-      : in_(text), out_(out), movable_bytes_(kMovesPerByte * text.size() + kAlwaysMovableBytes) {}
+  TextParser(std::string_view text, std::string& out, Scratch& scratch)
+      : in_(text),
+        out_(out),
+        scratch_(scratch),
+        most_bytes_(scratch.most_packed_bytes()),
+        movable_bytes_(kMovesPerByte * text.size() + kAlwaysMovableBytes) {}
 
   std::string Run(Extent* extent) {
     const size_t begin = out_.size();
     TakeValue(0);
     if (!in_.rest().empty()) in_.Fail("expected the end of the text");
+    if (in_.ok() && !scratch_.TakeValue(out_, begin)) in_.Fail(kNoMemory);
     if (!in_.ok()) return "ERR invalid JSON " + in_.Fault();
     if (extent != nullptr) *extent = has_dropped_ ? ExtentOf(Node(out_.data() + begin)) : extent_;
     return {};
@@ -31,6 +36,8 @@ class TextParser {
   static constexpr size_t kMovesPerByte = 16;
   static constexpr size_t kAlwaysMovableBytes = size_t{16} << 20;
 
+  static constexpr std::string_view kNoMemory = "too little memory";
+
   // A bit for each name so far. Most objects show by it that they repeat none.
   using NameFilter = std::bitset<512>;
 
@@ -39,7 +46,9 @@ class TextParser {
     in_.SkipBlanks();
     const char first = in_.Peek();
     ++extent_.values;
-    if (first == '"') {
+    if (out_.size() > most_bytes_ && !scratch_.AllowsPacked(out_.size())) {
+      in_.Fail(kNoMemory);
+    } else if (first == '"') {
       PutTag(out_, Tag::kString);
       TakeText();
     } else if (first != '[' && first != '{') {
@@ -104,6 +113,7 @@ class TextParser {
     if (!in_.Take(closer)) return in_.Fail("expected a comma or a closing bracket");
     extent_.text_bytes += (is_object ? 2 * count : count) - 1;  // commas and colons
     if (!may_repeat) return EndContainer(out_, begin, count);
+    if (!scratch_.AllowsObject(out_.size(), count)) return in_.Fail(kNoMemory);
     const size_t moved = EndObject(out_, begin, count);
     if (moved > movable_bytes_) return in_.Fail("too many nested objects repeat a name");
     movable_bytes_ -= moved;
@@ -112,6 +122,8 @@ class TextParser {
 
   Scanner in_;
   std::string& out_;
+  Scratch& scratch_;
+  uint64_t most_bytes_;
   std::string room_;
   size_t movable_bytes_;
   Extent extent_;
@@ -121,10 +133,15 @@ class TextParser {
 }  // namespace
 
 std::string Parse(std::string_view text, std::string& out, Extent* extent) {
+  Scratch unlimited;
+  return Parse(text, out, extent, unlimited);
+}
+
+std::string Parse(std::string_view text, std::string& out, Extent* extent, Scratch& scratch) {
   // This also keeps the lengths of containers within 32 bits.
   if (text.size() > kMaxTextBytes) return "ERR a JSON document can have 512 MiB of text";
   if (out.empty()) out.reserve(text.size() + 4 * kContainerHeaderBytes);
-  return TextParser(text, out).Run(extent);
+  return TextParser(text, out, scratch).Run(extent);
 }
 
 }  // namespace kvorum::store::json

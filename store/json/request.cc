@@ -28,7 +28,11 @@ bool Request::TakePath(std::string_view text, Path& path) {
 
 bool Request::TakeValue(std::string_view text, std::string& values, Extent* extent) {
   parsed_bytes_ += text.size();
-  const std::string error = Parse(text, values, extent);
+  if (values.empty())
+    scratch_ =
+        call_.feature_level() >= kJsonScratchLevel ? Scratch(call_.most_scratch()) : Scratch();
+  const std::string error = Parse(text, values, extent, scratch_);
+  if (scratch_.has_failed()) return call_.ReserveScratch(kNoLimit);
   if (!error.empty()) call_.reply.Error(error);
   return error.empty();
 }

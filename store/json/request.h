@@ -10,6 +10,7 @@
 
 #include "store/command/call.h"
 #include "store/json/evaluator.h"
+#include "store/json/scratch.h"
 
 namespace kvorum::store::json {
 
@@ -47,6 +48,7 @@ class Request {
   Call& call_;
   Evaluator evaluator_;
   uint64_t parsed_bytes_ = 0;
+  Scratch scratch_;  // for the values in one string
 };
 // For a command from an import's source, whose result there is not known. It writes the error.
 void RefuseImport(Call& call, std::string_view why);

@@ -123,6 +123,7 @@ void Restore(Call& call) {
   }
   RdbReader in(payload->bytes, call.feature_level());
   in.LimitExpansion(call.headroom());
+  if (call.feature_level() >= kJsonScratchLevel) in.LimitScratch(call.most_scratch());
   Record* const record = LoadValue(call, in, payload->version, deadline);
   call.Charge(price::Walks(payload->bytes.size() + std::min(in.expanded(), call.headroom())) / 4);
   if (record == nullptr) {

@@ -103,6 +103,9 @@ class RdbReader {
   }
   [[nodiscard]] uint64_t expansion_left() const { return ok() ? most_expanded_ - expanded_ : 0; }
   [[nodiscard]] uint64_t expanded() const { return expanded_; }
+  // For a type that needs temporary memory to load a value.
+  void LimitScratch(uint64_t bytes) { most_scratch_ = bytes; }
+  [[nodiscard]] uint64_t most_scratch() const { return most_scratch_; }
 
   void Fail() { in_.Fail(); }
   [[nodiscard]] bool ok() const { return in_.ok(); }
@@ -117,6 +120,7 @@ class RdbReader {
   FeatureLevel level_;
   uint64_t expanded_ = 0;
   uint64_t most_expanded_ = UINT64_MAX;
+  uint64_t most_scratch_ = UINT64_MAX;
 };
 
 // Decompresses LZF (Marc Lehmann's liblzf). False: malformed, or not exactly `size` bytes.
