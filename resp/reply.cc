@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "resp/reply.h"
 
+#include <utility>
+
 #include "base/check.h"
 #include "resp/format.h"
 
@@ -11,14 +13,52 @@ namespace {
 constexpr size_t kLongBulkBytes = size_t{1} << 20;
 // A lent string gets a system call of its own, which costs about as much as a copy of this size.
 constexpr size_t kLeastLentBytes = size_t{32} << 10;
+// Enough for a number or an error, and not much more than the error that would replace it.
+constexpr size_t kShortPartBytes = 256;
+
+std::string_view TooLarge(bool executed) {
+  return executed ? "ERR reply too large; the command was executed" : kErrReplyTooLarge;
+}
 }  // namespace
+
+void Reply::Guarantee(size_t bytes) {
+  if (!wanted()) return;
+  const size_t most = 2 * bytes + kShortPartBytes;
+  end_ = std::max(end_, size() + most);
+  value_room_ = std::max(value_room_, most);
+  next_value_room_ = std::max(next_value_room_, most);
+  if (bytes >= kLongBulkBytes) out_->reserve(size() + bytes + kLongBulkBytes);
+}
+
+Reply::Part Reply::BeginPart() {
+  const Part part{size(), end_, value_room_, next_value_room_};
+  if (is_beyond_limit()) value_room_ = next_value_room_ = 0;
+  end_ = std::max(end_, part.begin + kShortPartBytes);
+  return part;
+}
+
+bool Reply::EndPart(const Part& part, bool executed) {
+  const bool is_too_large =
+      std::exchange(too_large_, false) || (part.begin > part.end && is_beyond_limit());
+  value_room_ = is_too_large ? part.value_room : std::min(value_room_, part.value_room);
+  next_value_room_ =
+      is_too_large ? part.next_value_room : std::min(next_value_room_, part.next_value_room);
+  if (is_too_large) {
+    Truncate(part.begin);
+    end_ = SIZE_MAX;
+    Error(TooLarge(executed));
+  }
+  // Otherwise each of many such parts would be built up to the limit.
+  end_ = part.end - (is_too_large ? (part.end - std::min(part.end, part.begin)) / 2 : 0);
+  return is_too_large;
+}
 
 void Reply::ReplaceByError(bool executed) {
   too_large_ = false;
   if (out_ == nullptr) return;
   out_->resize(begin_);
   out_->shrink_to_fit();
-  Error(executed ? "ERR reply too large; the command was executed" : "ERR reply too large");
+  Error(TooLarge(executed));
 }
 
 void Reply::Header(char type, int64_t value) {

@@ -24,6 +24,8 @@ namespace kvorum::resp {
 
 enum class Protocol : uint8_t { kResp2 = 2, kResp3 = 3 };
 
+inline constexpr std::string_view kErrReplyTooLarge = "ERR reply too large";
+
 class Reply {
  public:
   // `out` must outlive the Reply. Bytes are only appended.
@@ -70,6 +72,22 @@ class Reply {
     ReplaceByError(executed);
     return true;
   }
+  // Raises the limits so that a reply of about `bytes` fits, in either protocol.
+  void Guarantee(size_t bytes);
+  // The last element ends beyond the limit.
+  [[nodiscard]] bool is_beyond_limit() const { return size() > end_; }
+
+  // An element of an array that has the rest of the limit for itself. If it is too large, EndPart
+  // replaces only this element by an error, and returns true. Beyond the limit, short ones fit.
+  struct Part {
+    size_t begin;
+    size_t end;
+    size_t value_room;
+    size_t next_value_room;
+  };
+  [[nodiscard]] Part BeginPart();
+  bool EndPart(const Part& part, bool executed);
+
   // StoredBulk may then write only the header, and set `lent` to the string. The owner must add it
   // and its CRLF before the keyspace changes.
   void LendTo(std::string_view* lent) { lent_ = lent; }

@@ -22,6 +22,7 @@ kvorum_library(store
     command/key_effects.cc
     command/keys.cc
     command/memory_usage.cc
+    command/owed_replies.cc
     command/picks.cc
     command/pubsub_replies.cc
     command/same_math.cc
@@ -33,6 +34,7 @@ kvorum_library(store
     entry/evict.cc
     entry/exec.cc
     entry/exec_conditions.cc
+    entry/exec_limits.cc
     entry/feature.cc
     entry/file_edits.cc
     entry/hold_keys.cc

@@ -13,6 +13,8 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
+#include "store/command/owed_replies.h"
 #include "store/keyspace/prices.h"
 
 namespace kvorum::store {
@@ -26,12 +28,15 @@ struct EntryLimits {
   uint64_t hard = kNoLimit;  // no command may grow the data beyond it
   uint64_t work = kNoLimit;  // of one script, in nominal nanoseconds
   uint64_t lua_bytes = 0;    // 0: the fixed memory and budget from before kLargeScriptsLevel
+  uint64_t reply = 0;        // of the replies that the entry owes; 0: before kOwedRepliesLevel
 
   friend bool operator==(const EntryLimits&, const EntryLimits&) = default;
 };
 
 // A reply, and the temporary memory of a command, may have this size however full the node is.
 inline constexpr size_t kLeastAllowanceBytes = size_t{64} << 20;
+// This share of it may be owed to each client, however many there are.
+inline constexpr size_t kSmallReplyShare = 16;
 // The temporary memory that an element counts for while a command collects, joins or sorts it.
 inline constexpr size_t kItemBytes = 64;
 // A conditional transaction whose arguments fit may exceed the hard limit by this much, for growth
@@ -50,6 +55,11 @@ struct Bounds {
   uint64_t charged = 0;                        // by Call::Charge
   std::vector<std::string> stopped_scripts{};  // they do not start again in this entry
   bool* reads_long = nullptr;  // not null: only this is wanted of a script (Machine::ReadsLong)
+  OwedReplies owed{limits.reply, least_allowance / kSmallReplyShare};
+  // These three are for a transaction (store/entry/exec_limits.h).
+  bool has_refused = false;  // one of these limits, in the present step
+  const absl::FunctionRef<bool()>* step_loses_keys = nullptr;  // only while a write runs
+  SparedKeys spared{};
 };
 
 }  // namespace kvorum::store

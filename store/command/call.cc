@@ -136,8 +136,29 @@ const SubscriberView& Call::subscribers() const {
 
 bool Call::RefuseForMemory() {
   context_.stats.refused_for_memory.Add();
+  context_.bounds.has_refused = true;
   reply.Error(kErrMaxmemoryHard);
   return false;
+}
+
+// A script gets the values into Lua's memory, and only its result is owed.
+bool Call::ReserveReply(uint64_t bytes, size_t values) {
+  Bounds& bounds = context_.bounds;
+  if (!bounds.owed.exists()) return true;
+  bytes += values * kReplyValueBytes;
+  if (in_script() ? bytes > std::min(most_script_reply(), bounds.limits.lua_bytes)
+                  : !bounds.owed.Fits(bytes, values)) {
+    Charge(price::Lookups(values));
+    context_.stats.replies_too_large.Add();
+    bounds.has_refused = true;
+    reply.Error(kErrOwedReply);
+    return false;
+  }
+  if (!in_script()) bounds.owed.Add(bytes);
+  // The reply may also name keys.
+  for (const std::string_view argument : argv) bytes += argument.size() + kReplyValueBytes;
+  reply.Guarantee(bytes);
+  return true;
 }
 
 bool Call::ReserveRebuild(const Record& record) {
@@ -198,8 +219,30 @@ void Call::RunInner(const InnerCalls::Inner& inner, uint64_t number, resp::Reply
   InnerCalls* const listener = context_.inner;
   const int64_t before = listener == nullptr ? 0 : listener->BeforeInner(inner);
   const size_t begin = reply_to.size();
-  RunCommand(context_, row, inner.argv, scene, reply_to);
+  if (const SparedKeys& spared = context_.bounds.spared;
+      !spared.empty() && spared.AreDestroyedBy(row, inner.argv, inner.database)) {
+    reply_to.Error(kErrSparedKey);
+  } else {
+    RunCommand(context_, row, inner.argv, scene, reply_to);
+  }
   if (listener != nullptr) listener->AfterInner(inner, before, reply_to.IsErrorAt(begin));
+  context_.keyspace.index_feed().Relieve();
+}
+
+void Call::RehearseInner(const InnerCalls::Inner& inner, uint64_t number,
+                         resp::Reply& reply_to) const {
+  MachineStats stats;
+  ReadFeed reads;
+  const Context unseen{.keyspace = context_.keyspace,
+                       .stats = stats,
+                       .reads = reads,
+                       .max_string_bytes = context_.max_string_bytes,
+                       .random_key_counter = context_.random_key_counter,
+                       .level = context_.level,
+                       .bounds = context_.bounds,
+                       .user = context_.user,
+                       .touches = false};
+  Call(unseen, row_, argv, scene_, reply_to).RunInner(inner, number, reply_to);
 }
 
 bool Call::InnerChangesNothing(const CommandRow& row, Argv arguments, uint8_t number) const {

@@ -246,6 +246,20 @@ class Call {
   [[nodiscard]] bool ReserveMove(uint64_t bytes) { return ReserveScratch(bytes); }
   // ReserveMove and Charge for a record that gets another key, or gains or loses its deadline.
   [[nodiscard]] bool ReserveRebuild(const Record& record);
+  // The reply will have so many values, of `bytes` together, which the command removes or
+  // overwrites (store/command/owed_replies.h). Call it before the first part of the reply. It may
+  // be called within an Edit.
+  [[nodiscard]] bool ReserveReply(uint64_t bytes, size_t values = 1);
+  // A later step of the transaction may destroy what this write reads. It must then call
+  // ReserveReply even if it removes nothing.
+  [[nodiscard]] bool OwesReply() const {
+    const auto* const loses_keys = context_.bounds.step_loses_keys;
+    return loses_keys != nullptr && !in_script() && (*loses_keys)();
+  }
+  // Of the reply to one call of a script.
+  [[nodiscard]] uint64_t most_script_reply() const {
+    return std::max<uint64_t>(context_.bounds.least_allowance, headroom() / 2);
+  }
   // For a result of unknown size: collect until it exceeds one of these, and reserve then.
   [[nodiscard]] uint64_t headroom() const {
     const uint64_t hard = context_.bounds.limits.hard;
@@ -297,6 +311,8 @@ class Call {
   // Runs a command inside this one: a step of a transaction, or a call of a script. Each inner
   // command has another `number`.
   void RunInner(const InnerCalls::Inner& inner, uint64_t number, resp::Reply& reply_to);
+  // RunInner for a read that no statistic, client or eviction policy notices.
+  void RehearseInner(const InnerCalls::Inner& inner, uint64_t number, resp::Reply& reply_to) const;
   // Reports a call that the script has executed itself.
   void NoteInner(const InnerCalls::Inner& inner) {
     if (context_.inner == nullptr) return;

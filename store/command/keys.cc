@@ -76,4 +76,13 @@ void KeyFlagsOf(const CommandRow& row, Argv argv, KeyFlagsList& out) {
   out.front() = row.key_use_of != nullptr ? row.key_use_of(argv) : use.first;
 }
 
+void ForEachKeyUse(const CommandRow& row, Argv argv,
+                   absl::FunctionRef<void(std::string_view, KeyFlags)> visit) {
+  KeyList keys;
+  KeyFlagsList flags;
+  KeysOf(row, argv, keys);
+  KeyFlagsOf(row, argv, flags);
+  for (size_t i = 0; i < keys.size(); ++i) visit(keys[i], flags[i]);
+}
+
 }  // namespace kvorum::store

@@ -51,10 +51,15 @@ const std::string& EnvelopeWriter::Finish(UnixMs log_time, uint64_t seed,
   uint8_t version = kEnvelopeVersion;
   size_t used = 0;
   if (limits) {
-    const uint64_t numbers[] = {limits->soft, limits->hard, limits->work, limits->lua_bytes};
+    KV_CHECK(limits->reply == 0 || limits->lua_bytes != 0);
+    const uint64_t numbers[] = {limits->soft, limits->hard, limits->work, limits->lua_bytes,
+                                limits->reply};
     std::memcpy(&bytes_[kEnvelopeHeaderBytes], numbers, kEnvelopeLimitsBytes);
-    version = limits->lua_bytes == 0 ? kLimitedEnvelopeVersion : kLuaBytesEnvelopeVersion;
-    used = kEnvelopeLimitsBytes - (limits->lua_bytes == 0 ? sizeof(uint64_t) : 0);
+    version = limits->reply != 0       ? kReplyLimitEnvelopeVersion
+              : limits->lua_bytes != 0 ? kLuaBytesEnvelopeVersion
+                                       : kLimitedEnvelopeVersion;
+    // Each version has added one number.
+    used = kEnvelopeLimitsBytes - (kReplyLimitEnvelopeVersion - version) * sizeof(uint64_t);
   }
   bytes_[0] = static_cast<char>(version);
   bytes_.erase(kEnvelopeHeaderBytes + used, kEnvelopeLimitsBytes - used);
@@ -71,13 +76,15 @@ EnvelopeReader::EnvelopeReader(std::string_view bytes) : reader_(bytes) {
   log_time_ = std::clamp(reader_.Fixed<UnixMs>(), UnixMs{0}, UnixMs{1} << 52);
   seed_ = reader_.U64();
   count_ = reader_.U32();
-  if (version == kLimitedEnvelopeVersion) {
-    limits_ = {reader_.U64(), reader_.U64(), reader_.U64()};
-  } else if (version == kLuaBytesEnvelopeVersion) {
-    limits_ = {reader_.U64(), reader_.U64(), reader_.U64(), reader_.U64()};
+  if (version < kEnvelopeVersion || version > kReplyLimitEnvelopeVersion) reader_.Fail();
+  if (version >= kLimitedEnvelopeVersion) limits_ = {reader_.U64(), reader_.U64(), reader_.U64()};
+  if (version >= kLuaBytesEnvelopeVersion) {
+    limits_.lua_bytes = reader_.U64();
     if (limits_.lua_bytes < kLeastLuaBytes || limits_.lua_bytes > kMostLuaBytes) reader_.Fail();
-  } else if (version != kEnvelopeVersion) {
-    reader_.Fail();
+  }
+  if (version >= kReplyLimitEnvelopeVersion) {
+    limits_.reply = reader_.U64();
+    if (limits_.reply == 0) reader_.Fail();
   }
 }
 

@@ -28,7 +28,9 @@ inline constexpr size_t kEnvelopeHeaderBytes = 1 + 8 + 8 + 4;
 inline constexpr uint8_t kLimitedEnvelopeVersion = 3;
 // From kLargeScriptsLevel on, these include lua_bytes.
 inline constexpr uint8_t kLuaBytesEnvelopeVersion = 4;
-inline constexpr size_t kEnvelopeLimitsBytes = 8 + 8 + 8 + 8;
+// From kOwedRepliesLevel on, they end with the limit for replies.
+inline constexpr uint8_t kReplyLimitEnvelopeVersion = 5;
+inline constexpr size_t kEnvelopeLimitsBytes = 8 + 8 + 8 + 8 + 8;
 
 // The origin of a command that was carried to the leader. It is unique among all such commands
 // ever. By it, the node of the client finds the command in its own log.

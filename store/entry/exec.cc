@@ -10,6 +10,7 @@
 #include "store/command/call.h"
 #include "store/command/families.h"
 #include "store/entry/exec_conditions.h"
+#include "store/entry/exec_limits.h"
 #include "store/users/user.h"
 
 namespace kvorum::store {
@@ -52,8 +53,9 @@ Reader PastStepUser(std::string_view bytes, std::string_view* user = nullptr) {
   return reader;
 }
 
-void RunStep(Call& call, std::string_view bytes, uint64_t number,
-             std::vector<std::string_view>& argv) {
+// Sets `writes` if the step is a write.
+void RunStep(Call& call, StepLimits& limits, std::string_view bytes, uint64_t number,
+             std::vector<std::string_view>& argv, bool& writes) {
   if (IsReplyStep(bytes)) return call.reply.Raw(bytes.substr(1));
   uint8_t database = 0;
   if (!DecodeStep(bytes, database, argv)) return call.reply.Error(kErrStep);
@@ -66,7 +68,8 @@ void RunStep(Call& call, std::string_view bytes, uint64_t number,
       return call.reply.Error(denial->ErrorInExec());
     }
   }
-  call.RunInner({row, argv, database, false}, number, call.reply);
+  writes = row->route == Route::kWrite;
+  limits.Run({row, argv, database, false}, number);
 }
 
 // Like the user of the whole command, they keep their permissions until the transaction ends.
@@ -104,12 +107,16 @@ void RunSteps(Call& call, Argv steps) {
   KeysAhead ahead = call.FetchAhead(keys);
   const StepUsers users = FindStepUsers(call, steps);
   std::vector<std::string_view> argv;
+  StepLimits limits(call, steps);
   call.reply.Array(steps.size());
   for (size_t i = 0; i < steps.size(); ++i) {
     ahead.Reach(i, call.database());
-    const auto run = [&] { RunStep(call, steps[i], i, argv); };
+    const resp::Reply::Part part = call.reply.BeginPart();
+    bool writes = false;
+    const auto run = [&] { RunStep(call, limits, steps[i], i, argv, writes); };
     const std::string_view user = StepUser(steps[i]);
     user.empty() ? run() : RunStepAs(call, users.at(user).get(), run);
+    if (call.reply.EndPart(part, writes)) call.stats().replies_too_large.Add();
   }
 }
 

@@ -274,6 +274,11 @@ void SortAndCut(const Query& query, std::vector<GeoMatch>& found) {
 void ReplyFound(Call& call, const Query& query, const std::vector<GeoMatch>& found) {
   const size_t more = static_cast<size_t>(query.with_distance) + (query.with_hash ? 1 : 0) +
                       (query.with_position ? 1 : 0);
+  if (call.OwesReply()) {
+    uint64_t bytes = found.size() * 2 * more * kReplyScoreBytes;
+    for (const GeoMatch& one : found) bytes += ZsetValue::NameOf(one.element).size();
+    if (!call.ReserveReply(bytes, found.size())) return;
+  }
   call.reply.Array(found.size());
   for (const GeoMatch& one : found) {
     if (more > 0) call.reply.Array(1 + more);

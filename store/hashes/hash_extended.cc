@@ -14,6 +14,15 @@ namespace kvorum::store {
 
 namespace {
 
+// For a reply with fields that the command removes. A repeated name counts each time.
+bool ReserveValues(Call& call, const HashValue& hash, Argv names) {
+  uint64_t bytes = 0;
+  for (const std::string_view name : names) {
+    if (const auto field = hash.Find(name, call.now())) bytes += field->value.size();
+  }
+  return call.ReserveReply(bytes, names.size());
+}
+
 // ---- HGETEX -------------------------------------------------------------------------------------
 
 struct HgetexOptions : ExpiryOptions {
@@ -49,6 +58,7 @@ void Hgetex(Call& call) {
   Edited<HashValue> hash;
   if (!call.Edit(call.Arg(1), hash)) return;
   const bool at_once = hgetex.deadline.has_value() && *hgetex.deadline <= call.now();
+  if (hash && (at_once || call.OwesReply()) && !ReserveValues(call, *hash, hgetex.names)) return;
   bool changed = false;
   call.reply.Array(hgetex.names.size());
   for (const std::string_view name : hgetex.names) {
@@ -167,7 +177,7 @@ void Hgetdel(Call& call) {
   Argv names;
   if (!TakeOnlyFields(call.argv, call.reply, names)) return;
   Edited<HashValue> hash;
-  if (!call.Edit(call.Arg(1), hash)) return;
+  if (!call.Edit(call.Arg(1), hash) || (hash && !ReserveValues(call, *hash, names))) return;
   bool removed = false;
   call.reply.Array(names.size());
   for (const std::string_view name : names) {

@@ -91,15 +91,16 @@ void JsonArrpop(Call& call) {
   Path path;
   std::optional<Write> write = SelectArrays(request, path_text, path);
   if (!write) return;
-  uint64_t reply_bytes = 0;
+  uint64_t text_bytes = 0;
   for (const Target& target : write->targets()) {
     const int64_t size = target.is_wanted ? static_cast<int64_t>(target.node.size()) : 0;
     Extent popped;
     if (size > 0 && !request.Measure(target.node.ChildAt(NearestIndex(index, size)).node, popped))
       return;
-    reply_bytes += 2 * popped.text_bytes;
-    if (!call.ReserveScratch(reply_bytes)) return;
+    text_bytes += popped.text_bytes;
+    if (!call.ReserveScratch(2 * text_bytes)) return;
   }
+  if (text_bytes > 0 && !call.ReserveReply(text_bytes, write->targets().size())) return;
   const auto pop = [&](Editor& editor, Target& target) {
     const int64_t size = LengthAt(editor, target);
     if (size == 0) return;

@@ -40,15 +40,16 @@ class Pattern {
   }
   [[nodiscard]] bool HasPlace() const { return star_ != std::string_view::npos; }
 
-  // Calls take(text) with the value for `element`. False: there is no value.
+  // Calls take(text) with the value for `element`. False: there is no value. `counts`: as a hit or
+  // a miss.
   template <class Take>
-  bool Read(Call& call, std::string_view element, const Take& take) const {
+  bool Read(Call& call, std::string_view element, const Take& take, bool counts = true) const {
     if (text_ == "#") return take(element), true;
     if (!HasPlace()) return false;
     std::string key(text_.substr(0, star_));
     key.append(element).append(text_.substr(star_ + 1));
     call.Charge(price::Lookups(2) + 4 * price::Bytes(key.size()));
-    const Record* const record = call.Lookup(key);
+    const Record* const record = counts ? call.Lookup(key) : call.Find(key);
     if (record == nullptr) return false;
     if (field_.empty()) {
       if (!record->is_string()) return false;
@@ -275,7 +276,20 @@ bool Sort(Call& call, SortOptions& sort, std::vector<Item>& items) {
   return false;
 }
 
+bool ReserveValues(Call& call, const SortOptions& sort, std::span<const Item> items) {
+  const size_t values = items.size() * std::max<size_t>(sort.get.size(), 1);
+  uint64_t bytes = 0;
+  const auto add = [&](std::string_view text) { bytes += text.size(); };
+  for (const Item& item : items) {
+    if (values * kReplyValueBytes > call.bounds().limits.reply) break;
+    if (sort.get.empty()) add(item.element);
+    for (const Pattern& pattern : sort.get) pattern.Read(call, item.element, add, /*counts=*/false);
+  }
+  return call.ReserveReply(bytes, values);
+}
+
 void Reply(Call& call, const SortOptions& sort, std::span<const Item> items) {
+  if (call.OwesReply() && !ReserveValues(call, sort, items)) return;
   call.reply.Array(items.size() * std::max<size_t>(sort.get.size(), 1));
   for (const Item& item : items) {
     if (!call.reply.wanted()) return;
@@ -354,7 +368,7 @@ void SortCommand(Call& call) {
     }
   }
   if (!MayUsePatterns(call)) return;
-  if (!sort.store.has_value() && !call.reply.wanted()) return;
+  if (!sort.store.has_value() && !call.reply.wanted() && !call.OwesReply()) return;
   std::vector<Item> items;
   if (!Sort(call, sort, items)) return;
   sort.store.has_value() ? Store(call, sort, items) : Reply(call, sort, items);

@@ -23,9 +23,11 @@ void PopFirst(Call& call) {
     Edited<ListValue> list;
     if (!call.Edit(key, list)) return;
     if (!list) continue;
+    const std::string_view element = list->Last(kEnd);
+    if (!call.ReserveReply(element.size())) return;
     call.reply.Array(2);
     call.reply.Bulk(key);
-    call.reply.Bulk(list->Last(kEnd));
+    call.reply.Bulk(element);
     list->Pop(kEnd);
     call.Replicate({kEnd == ListEnd::kLeft ? "LPOP" : "RPOP", key});
     return call.Report(PopEvent(kEnd), key);
@@ -39,10 +41,9 @@ void PopFirstScored(Call& call) {
     Edited<ZsetValue> zset;
     if (!call.Edit(key, zset)) return;
     if (!zset) continue;
-    call.reply.Array(3);
-    call.reply.Bulk(key);
-    call.Replicate({kMax ? "ZPOPMAX" : "ZPOPMIN", key});
-    return PopOne(call, key, zset, kMax);
+    if (PopOne(call, key, zset, kMax, /*names_key=*/true))
+      call.Replicate({kMax ? "ZPOPMAX" : "ZPOPMIN", key});
+    return;
   }
   call.reply.NullArray();
 }

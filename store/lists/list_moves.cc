@@ -16,21 +16,33 @@ namespace kvorum::store {
 
 namespace {
 
-// Pops from a list with elements, and replies with an array, the outermost element first.
-void PopSeveral(Call& call, std::string_view key, ListEnd end, int64_t count,
-                Edited<ListValue>& list) {
-  const size_t popped = std::min(list->size(), static_cast<size_t>(count));
-  call.reply.Array(popped);
-  if (popped == 0) return;
-  if (call.reply.wanted()) {
-    const bool left = end == ListEnd::kLeft;
-    auto at = list->At(left ? 0 : list->size());
-    for (size_t i = 0; i < popped; ++i) {
-      if (!left) at.Previous();
-      call.reply.Bulk(*at);
-      if (left) at.Next();
-    }
+// Visits so many elements, the outermost first.
+template <class Visit>
+void ForEachAtEnd(const ListValue& list, ListEnd end, size_t count, Visit visit) {
+  const bool left = end == ListEnd::kLeft;
+  auto at = list.At(left ? 0 : list.size());
+  for (size_t i = 0; i < count; ++i) {
+    if (!left) at.Previous();
+    visit(*at);
+    if (left) at.Next();
   }
+}
+
+// Pops from a list with elements, and replies with an array. `names_key`: in a pair with the key.
+void PopSeveral(Call& call, std::string_view key, ListEnd end, int64_t count,
+                Edited<ListValue>& list, bool names_key) {
+  const size_t popped = std::min(list->size(), static_cast<size_t>(count));
+  if (popped == 0) return call.reply.Array(0);
+  uint64_t bytes = 0;
+  ForEachAtEnd(*list, end, popped, [&](std::string_view element) { bytes += element.size(); });
+  if (!call.ReserveReply(bytes, popped)) return;
+  if (names_key) {
+    call.reply.Array(2);
+    call.reply.Bulk(key);
+  }
+  call.reply.Array(popped);
+  if (call.reply.wanted())
+    ForEachAtEnd(*list, end, popped, [&](std::string_view element) { call.reply.Bulk(element); });
   list->Pop(end, popped);
   call.Report(PopEvent(end), key);
 }
@@ -62,8 +74,10 @@ void Pop(Call& call) {
   Edited<ListValue> list;
   if (!call.Edit(key, list)) return;
   if (!list) return count.has_value() ? call.reply.NullArray() : call.reply.Null();
-  if (count.has_value()) return PopSeveral(call, key, kEnd, *count, list);
-  call.reply.Bulk(list->Last(kEnd));
+  if (count.has_value()) return PopSeveral(call, key, kEnd, *count, list, /*names_key=*/false);
+  const std::string_view element = list->Last(kEnd);
+  if (!call.ReserveReply(element.size())) return;
+  call.reply.Bulk(element);
   list->Pop(kEnd);
   call.Report(PopEvent(kEnd), key);
 }
@@ -102,10 +116,7 @@ void Lmpop(Call& call) {
   for (const std::string_view key : lmpop.keys) {
     Edited<ListValue> list;
     if (!call.Edit(key, list)) return;
-    if (!list) continue;
-    call.reply.Array(2);
-    call.reply.Bulk(key);
-    return PopSeveral(call, key, lmpop.end, lmpop.count, list);
+    if (list) return PopSeveral(call, key, lmpop.end, lmpop.count, list, /*names_key=*/true);
   }
   call.reply.NullArray();
 }

@@ -216,14 +216,17 @@ std::optional<Denial> DenialOf(const std::vector<std::string_view>& argv) {
 void RunBounded(const CommandRow& row, Argv argv, resp::Reply& reply) {
   ScriptRun& run = *ScriptRun::current;
   Bounds& bounds = run.call.bounds();
-  const uint64_t most_bytes = std::max<uint64_t>(bounds.least_allowance, run.call.headroom() / 2);
+  const uint64_t most_bytes = run.call.most_script_reply();
   const uint64_t before = run.call.data_bytes();
   bounds.charged = 0;
   reply.Limit(most_bytes);
   run.call.RunInner({&row, argv, run.database, true}, ++run.calls, reply);
   // The result must depend on the size alone, not on where the last element begins.
-  if (reply.size() > most_bytes) reply.Refuse();
-  if (reply.EndLimit(row.route == Route::kWrite)) run.call.Charge(most_bytes / 8);
+  if (reply.is_beyond_limit()) reply.Refuse();
+  if (reply.EndLimit(row.route == Route::kWrite)) {
+    run.call.Charge(most_bytes / 8);
+    bounds.has_refused = true;
+  }
   // The change in size covers removals, and commands that have no price of their own.
   const uint64_t after = run.call.data_bytes();
   LuaMeter::AddWork(bounds.charged + (after > before ? price::Copy(after - before)
@@ -258,8 +261,10 @@ void RunCommandOf(const std::vector<std::string_view>& argv, resp::Reply& reply)
     return reply.Error("ERR This Redis command is not allowed from script");
   }
   if (row->route == Route::kWrite && !run.may_write) return reply.Error(kErrReadOnly);
-  if (!run.may_grow && row->StopsAtMaxmemory(run.call.feature_level()))
+  if (!run.may_grow && row->StopsAtMaxmemory(run.call.feature_level())) {
+    run.call.bounds().has_refused = true;
     return reply.Error(kErrMaxmemory);
+  }
   if (MayWriteByKeyUse(run, *row, argv)) return reply.Error(kErrKeyUse);
   if (bool* const needs_read = run.call.bounds().reads_long; needs_read != nullptr)
     *needs_read |= row->Has(kFlagShowsKeyUse) && !NamesWrite(run);

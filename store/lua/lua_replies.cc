@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/lua/lua_replies.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 
@@ -253,6 +254,22 @@ void WriteTop(lua_State* lua, ResultWriter& result) {
 }  // namespace
 
 void PushReply(lua_State* lua, std::string_view reply) { ReplyReader(lua, reply).Push(); }
+
+uint64_t ReplyBytesOfTop(lua_State* lua, uint64_t most) {
+  if (lua_type(lua, -1) == LUA_TSTRING) return kReplyValueBytes + lua_objlen(lua, -1);
+  uint64_t bytes = kReplyValueBytes;
+  if (lua_type(lua, -1) != LUA_TTABLE) return bytes;
+  if (lua_gettop(lua) > kMostNested || lua_checkstack(lua, 4) == 0) return most + 1;
+  const int table = lua_gettop(lua);
+  for (lua_pushnil(lua); bytes <= most && lua_next(lua, table) != 0;) {
+    bytes += ReplyBytesOfTop(lua, most - bytes);
+    lua_pop(lua, 1);
+    if (lua_type(lua, -1) != LUA_TNUMBER)
+      bytes += ReplyBytesOfTop(lua, most - std::min(most, bytes));
+  }
+  lua_settop(lua, table);
+  return bytes;
+}
 
 void ReplyWithTop(lua_State* lua, resp::Reply& reply) {
   ResultWriter result{reply};

@@ -4,6 +4,7 @@
 // data type conversion).
 #pragma once
 
+#include <cstdint>
 #include <string_view>
 
 #include "resp/reply.h"
@@ -15,6 +16,9 @@ namespace kvorum::store {
 // `err`.
 void PushReply(lua_State* lua, std::string_view reply);
 
+// About the size of the reply for the value on top. That is no more than it takes in Lua's
+// memory, unless it repeats its parts. The count stops once it is above `most`.
+[[nodiscard]] uint64_t ReplyBytesOfTop(lua_State* lua, uint64_t most);
 // Writes the value on top of the stack as a reply, and removes it.
 void ReplyWithTop(lua_State* lua, resp::Reply& reply);
 

@@ -43,11 +43,31 @@ void SetGlobal(lua_State* lua, const char* name, Argv texts) {
   lua_rawset(lua, LUA_GLOBALSINDEX);
 }
 
+// The result on top may have what the script has removed, or what a later step of its transaction
+// removes. After a write it is too late for a refusal. False: the error was written.
+bool ReserveResult(lua_State* lua, const ScriptRun& run) {
+  Call& call = run.call;
+  Bounds& bounds = call.bounds();
+  if (!bounds.owed.exists() || !(run.has_written || call.is_inner())) return true;
+  const uint64_t most = run.has_written ? bounds.limits.lua_bytes : bounds.owed.left();
+  const uint64_t bytes = ReplyBytesOfTop(lua, most);
+  if (bytes <= most) {
+    bounds.owed.AddResult(run.id, bytes);
+    call.reply.Guarantee(bytes);
+    return true;
+  }
+  bounds.has_refused = true;
+  if (run.has_written) return true;
+  call.stats().replies_too_large.Add();
+  call.reply.Error(resp::kErrReplyTooLarge);
+  return false;
+}
+
 template <class What>
 void TakeResult(lua_State* lua, Starting<What>& starting) {
   resp::Reply& reply = starting.call.reply;
-  if (!reply.wanted()) return;
-  const LuaMeter::WorkLimit unmetered(kNoLimit);  // only the client's node does this
+  const LuaMeter::WorkLimit unmetered(kNoLimit);  // only the client's node writes the result
+  if (!ReserveResult(lua, *ScriptRun::current) || !reply.wanted()) return;
   starting.result_at = reply.size();
   ReplyWithTop(lua, reply);
 }
@@ -117,6 +137,7 @@ bool Permit(Call& call, std::optional<uint8_t> flags, bool read_only, ScriptRun&
   if (read_only) {
     call.reply.Error("ERR Can not execute a script with write flag using *_ro command.");
   } else if (!run.may_grow) {
+    call.bounds().has_refused = true;
     call.reply.Error(
         "OOM allow-oom flag is not set on the script, can not run it when used memory > "
         "'maxmemory'");
@@ -126,10 +147,14 @@ bool Permit(Call& call, std::optional<uint8_t> flags, bool read_only, ScriptRun&
 
 // A client that times out sends its script again, and all its tries may share an entry. Each of
 // them would hold up the shard until the limit. False: the error was written.
-bool MayStart(Call& call, std::string_view name) {
-  const std::vector<std::string>& stopped = call.bounds().stopped_scripts;
-  if (std::ranges::find(stopped, name) == stopped.end()) return true;
-  call.reply.Error("ERR the script was not started, because it has just taken too long");
+bool MayStart(const ScriptRun& run, std::string_view name) {
+  Bounds& bounds = run.call.bounds();
+  const bool was_stopped = std::ranges::count(bounds.stopped_scripts, name) > 0;
+  if (!was_stopped && bounds.owed.MayStart(run.id)) return true;
+  bounds.has_refused = true;
+  run.call.reply.Error(was_stopped
+                           ? "ERR the script was not started, because it has just taken too long"
+                           : kErrOwedReply);
   return false;
 }
 
@@ -149,7 +174,7 @@ void Run(ScriptRun& run, const What& what, lua_CFunction start, std::string_view
          std::string_view chunk) {
   KV_CHECK(ScriptRun::current == nullptr);
   Call& call = run.call;
-  if (!MayStart(call, name)) return;
+  if (!MayStart(run, name)) return;
   const uint64_t lua_bytes = call.bounds().limits.lua_bytes;
   LuaRegion::Extend(lua_bytes);
   const LuaMeter::WorkLimit work(call.bounds().limits.work);
@@ -179,6 +204,8 @@ void Run(ScriptRun& run, const What& what, lua_CFunction start, std::string_view
                           error.starts_with("ERR not enough memory script") ||
                           error.find(": not enough memory script") != error.npos ||
                           error.starts_with(kErrMaxmemoryHard);
+    // Only the client's node can run out of memory for the result.
+    call.bounds().has_refused |= LuaMeter::Exhausted() || (at_limit && !starting.result_at);
     if (at_limit && run.has_written && call.is_in_log()) {
       call.stats().scripts_half_done.Add();
       call.stats().last_half_done = name;

@@ -29,16 +29,15 @@ void Spop(Call& call) {
   if (!set) return one ? call.reply.Null() : call.reply.Set(0);
   Rng rng = call.Random();
   const auto ranks = Picks(rng, set->size(), one ? 1 : count);
+  if (ranks.empty()) return call.reply.Set(0);
+  KeyList removal{"SREM", call.Arg(1)};
+  removal.reserve(2 + ranks.size());
+  uint64_t bytes = 0;
+  for (const uint64_t rank : ranks) bytes += removal.emplace_back(*set->At(rank)).size();
+  if (!call.ReserveReply(bytes, ranks.size())) return;
   if (!one) call.reply.Set(ranks.size());
-  if (ranks.empty()) return;
-  if (call.reply.wanted()) {
-    for (const uint64_t rank : ranks) call.reply.Bulk(*set->At(rank));
-  }
-  if (call.replicates()) {
-    std::vector<std::string_view> removal{"SREM", call.Arg(1)};
-    for (const uint64_t rank : ranks) removal.push_back(*set->At(rank));
-    call.Replicate(removal);
-  }
+  for (const std::string_view member : Argv(removal).subspan(2)) call.reply.Bulk(member);
+  call.Replicate(removal);
   call.Report(events::kSpop, call.Arg(1));
   if (ranks.size() == set->size()) {
     set.End();

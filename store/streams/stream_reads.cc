@@ -242,14 +242,18 @@ void ClaimIdle(Call& call, std::string_view key, StreamValue& stream,
   GivePending(call, key, stream, group, consumer, pending);
 }
 
+std::vector<StreamValue::Pending> FindIdle(const Call& call, const ReadOptions& read,
+                                           StreamValue& stream, const StreamValue::Group& group) {
+  if (!read.claim_after_ms) return {};
+  return stream.FindIdle(group, *read.claim_after_ms, call.log_time(),
+                         std::min(read.count, call.most_items()));
+}
+
 // Reads idle entries if asked to, and then new ones. They belong to the consumer until it
 // acknowledges them.
 void ReadNew(Call& call, const ReadOptions& read, StreamValue& stream, StreamValue::Group& group,
              StreamValue::Consumer& consumer, std::string_view key, StreamsReply& replies) {
-  std::vector<StreamValue::Pending> idle;
-  if (read.claim_after_ms)
-    idle = stream.FindIdle(group, *read.claim_after_ms, call.log_time(),
-                           std::min(read.count, call.most_items()));
+  const std::vector<StreamValue::Pending> idle = FindIdle(call, read, stream, group);
   const auto entries = EntriesBehind(stream, group.last_delivered, read.count - idle.size());
   if (entries.empty() && idle.empty()) return;
   call.Charge(price::Changes(read.noack ? 1 : 4) * entries.size() +
@@ -335,6 +339,43 @@ bool ReserveRead(Call& call, const ReadOptions& read) {
   return call.Reserve(bytes);
 }
 
+// With NOACK, the group never gets the new entries again.
+bool ReserveEntries(Call& call, const ReadOptions& read) {
+  constexpr uint64_t kIdReplyBytes = 128;
+  const bool is_owed = call.OwesReply();
+  if (!read.noack && !is_owed) return true;
+  uint64_t bytes = 0;
+  size_t entries = 0;
+  for (size_t i = 0; i < read.streams; ++i) {
+    Edited<StreamValue> edited;
+    if (!call.Edit(read.Key(call.argv, i), edited) || !edited) return false;
+    StreamValue& stream = *edited;
+    const StreamValue::Group group = *stream.FindGroup(*read.group);
+    size_t left = read.count;
+    const auto add = [&](const std::optional<StreamValue::Entry>& entry) {
+      bytes += kIdReplyBytes;
+      if (entry) ForEachField(*entry, [&](auto text) { bytes += kReplyValueBytes + text.size(); });
+      ++entries;
+      return --left > 0;
+    };
+    if (const std::string_view from = read.Id(call.argv, i); from != kNew) {
+      const auto consumer = stream.FindConsumer(group, read.consumer);
+      const std::optional<StreamId> first = StreamId::Parse(from, 0)->Next();
+      if (consumer && first) {
+        stream.ForEachPending(group, *consumer, *first, [&](const StreamValue::Pending& pending) {
+          return add(stream.Find(pending.id));
+        });
+      }
+      continue;
+    }
+    for (const StreamValue::Pending& pending : FindIdle(call, read, stream, group))
+      add(stream.Find(pending.id));
+    for (const StreamValue::Entry& entry : EntriesBehind(stream, group.last_delivered, left))
+      add(entry);
+  }
+  return entries == 0 || call.ReserveReply(bytes, entries);
+}
+
 // All streams must have the group before any is read.
 bool HaveGroup(Call& call, const ReadOptions& read) {
   for (size_t i = 0; i < read.streams; ++i) {
@@ -369,7 +410,7 @@ void Xreadgroup(Call& call) {
   if (!ParseRead<true>(call.argv, call.feature_level(), call.reply, read) || !HaveGroup(call, read))
     return;
   if (call.is_tried_as_read()) return call.reply.NullArray();
-  if (!ReserveRead(call, read)) return;
+  if (!ReserveRead(call, read) || !ReserveEntries(call, read)) return;
   StreamsReply replies(call.reply);
   for (size_t i = 0; i < read.streams; ++i) {
     const std::string_view key = read.Key(call.argv, i);

@@ -189,6 +189,8 @@ size_t GrowthOfBitfield(const Call& call) {
 void Bitfield(Call& call) {
   std::vector<FieldStep> steps;
   if (!ParseBitfield<false>(call.argv, call.reply, steps)) return;
+  if (call.OwesReply() && !call.ReserveReply(steps.size() * resp::kIntegerChars, steps.size()))
+    return;
   const std::string_view key = call.Arg(1);
   const Record* const record = call.FindForWrite(key);
   const std::optional<uint64_t> last = LastWrittenBit(steps);

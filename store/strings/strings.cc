@@ -26,6 +26,14 @@ void ReplyText(Call& call, const Record* record) {
   call.reply.Bulk(record->Text(digits));
 }
 
+// For a value that the command is about to remove or overwrite. False: the error was written.
+bool ReplyLastText(Call& call, const Record* record) {
+  Digits digits;
+  if (record != nullptr && !call.ReserveReply(record->Text(digits).size())) return false;
+  ReplyText(call, record);
+  return true;
+}
+
 bool IsText(const Record* record, std::string_view text) {
   Digits digits;
   return record != nullptr && record->Text(digits) == text;
@@ -113,11 +121,9 @@ void Set(Call& call) {
   if ((set.get || set.comparison.has_value()) && !call.WantString(old)) return;
   const std::optional<bool> holds = set.comparison ? set.comparison->Holds(call, old) : true;
   if (!holds.has_value()) return;
-  if (set.get) ReplyText(call, old);
-  if ((set.nx && old != nullptr) || (set.xx && old == nullptr) || !*holds) {
-    if (!set.get) call.reply.Null();
-    return;
-  }
+  if ((set.nx && old != nullptr) || (set.xx && old == nullptr) || !*holds)
+    return ReplyText(call, set.get ? old : nullptr);
+  if (set.get && !ReplyLastText(call, old)) return;
   if (set.keep_ttl && old != nullptr) deadline = old->deadline();
   SetUntil(call, key, call.Arg(2), deadline, set.keep_ttl);
   if (!set.get) call.reply.Ok();
@@ -168,16 +174,13 @@ void Get(Call& call) {
 
 void Getset(Call& call) {
   const Record* const old = call.LookupForWrite(call.Arg(1));
-  if (!call.WantString(old)) return;
-  ReplyText(call, old);
+  if (!call.WantString(old) || !ReplyLastText(call, old)) return;
   SetUntil(call, call.Arg(1), call.Arg(2), std::nullopt);
 }
 
 void Getdel(Call& call) {
   const Record* const old = call.LookupForWrite(call.Arg(1));
-  if (!call.WantString(old)) return;
-  ReplyText(call, old);
-  call.Remove(call.Arg(1));
+  if (call.WantString(old) && ReplyLastText(call, old)) call.Remove(call.Arg(1));
 }
 
 void ParseGetex(Options& options, StringOptions& getex) {
@@ -211,12 +214,17 @@ void Getex(Call& call) {
   if (!getex.Finish(options, "getex", call.log_time(), call.reply, deadline)) return;
   const bool rebuilds = record->has_deadline() ? getex.persist : deadline > call.now();
   if (rebuilds && !call.ReserveRebuild(*record)) return;
-  ReplyText(call, record);
-  if (getex.persist && record->has_deadline()) {
+  const bool at_once = deadline.has_value() && *deadline <= call.now();
+  if (!at_once && !call.OwesReply()) {
+    ReplyText(call, record);
+  } else if (!ReplyLastText(call, record)) {
+    return;
+  }
+  if (at_once) {
+    call.ExpireAtOnce(key, *record);
+  } else if (getex.persist && record->has_deadline()) {
     call.WritableDb().SetDeadline(key, std::nullopt);
     call.Report(events::kPersist, key);
-  } else if (deadline.has_value() && *deadline <= call.now()) {
-    call.ExpireAtOnce(key, *record);
   } else if (deadline.has_value()) {
     call.WritableDb().SetDeadline(key, deadline);
     call.Report(events::kExpire, key);

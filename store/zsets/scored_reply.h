@@ -39,8 +39,8 @@ class ScoredReply {
   bool pairs_;
 };
 
-// Replies with the member with the lowest (or highest) score and that score, and removes the
-// member.
-void PopOne(Call& call, std::string_view key, Edited<ZsetValue>& zset, bool max);
+// Removes the member with the lowest (or highest) score. Replies with an array of the member and
+// that score, behind the key if `names_key`. False: the error was written.
+bool PopOne(Call& call, std::string_view key, Edited<ZsetValue>& zset, bool max, bool names_key);
 
 }  // namespace kvorum::store

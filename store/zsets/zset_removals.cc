@@ -49,6 +49,13 @@ void Zremrange(Call& call) {
   call.reply.Integer(static_cast<int64_t>(ranks.size()));
 }
 
+bool ReservePop(Call& call, const ZsetValue& zset, bool max, size_t count) {
+  uint64_t bytes = count * kReplyScoreBytes;
+  auto at = zset.At(max ? zset.size() - count : 0);
+  for (size_t i = 0; i < count; ++i, at.Next()) bytes += ZsetValue::NameOf(*at).size();
+  return call.ReserveReply(bytes, count);
+}
+
 // Replies with the first elements, or with the last ones in reverse order, and removes them.
 void Pop(Call& call, std::string_view key, Edited<ZsetValue>& zset, bool max, size_t count,
          ScoredReply& reply) {
@@ -71,12 +78,10 @@ void Zpop(Call& call) {
   Edited<ZsetValue> zset;
   if (!call.Edit(call.Arg(1), zset)) return;
   if (!zset || count == 0) return call.reply.Array(0);
-  if (count < 0) {
-    // A single pair is no array of pairs.
-    call.reply.Array(2);
-    return PopOne(call, call.Arg(1), zset, kMax);
-  }
+  // A single pair is no array of pairs.
+  if (count < 0) return (void)PopOne(call, call.Arg(1), zset, kMax, /*names_key=*/false);
   const size_t popped = std::min(static_cast<size_t>(count), zset->size());
+  if (!ReservePop(call, *zset, kMax, popped)) return;
   ScoredReply reply(call.reply, popped, Scores::kWith);
   Pop(call, call.Arg(1), zset, kMax, popped, reply);
 }
@@ -126,6 +131,7 @@ void Zmpop(Call& call) {
     if (!call.Edit(key, zset)) return;
     if (!zset) continue;
     const size_t popped = std::min(static_cast<size_t>(pop.count), zset->size());
+    if (!ReservePop(call, *zset, pop.max, popped)) return;
     call.reply.Array(2);
     call.reply.Bulk(key);
     ScoredReply reply(call.reply, popped, Scores::kInPairs);
@@ -270,12 +276,16 @@ static_assert(ValidRows(kRows));
 
 }  // namespace
 
-void PopOne(Call& call, std::string_view key, Edited<ZsetValue>& zset, bool max) {
+bool PopOne(Call& call, std::string_view key, Edited<ZsetValue>& zset, bool max, bool names_key) {
   const auto at = zset->At(max ? zset->size() - 1 : 0);
+  if (!call.ReserveReply(ZsetValue::NameOf(*at).size() + kReplyScoreBytes)) return false;
+  call.reply.Array(names_key ? 3 : 2);
+  if (names_key) call.reply.Bulk(key);
   call.reply.Bulk(ZsetValue::NameOf(*at));
   call.reply.Double(ScoreOf(*at));
   zset->Erase(at);
   call.Report(max ? events::kZpopmax : events::kZpopmin, key);
+  return true;
 }
 
 std::span<const CommandRow> ZsetRemovalCommands() { return kRows; }

@@ -71,6 +71,26 @@ TEST(Reply, OnlyTheFirstValueMayExceedTheLimitForValues) {
   EXPECT_EQ(written(2 * value.size(), SIZE_MAX), 2U);
 }
 
+TEST(Reply, APartThatIsTooLargeLeavesTheOthers) {
+  std::string bytes;
+  Reply reply(&bytes);
+  reply.Limit(1000);
+  const auto part = [&](size_t values, size_t size, bool is_guaranteed = false) {
+    const Reply::Part begun = reply.BeginPart();
+    if (is_guaranteed) reply.Guarantee(values * size);
+    for (size_t i = 0; i < values; ++i) reply.Bulk(std::string(size, 'v'));
+    reply.EndPart(begun, /*executed=*/false);
+    return bytes.substr(begun.begin, 1);
+  };
+  EXPECT_EQ(part(1, 10), "$");
+  EXPECT_EQ(part(10, 500), "-");
+  EXPECT_EQ(part(1, 400), "$");
+  EXPECT_EQ(part(2, size_t{2} << 20, /*is_guaranteed=*/true), "$");
+  EXPECT_EQ(part(1, 400), "-") << "the limit holds again";
+  EXPECT_EQ(part(1, 10), "$");
+  EXPECT_FALSE(reply.EndLimit(/*executed=*/false));
+}
+
 TEST(Reply, OnlyALongStoredStringIsLent) {
   for (const size_t size : {size_t{100}, size_t{100'000}, size_t{2} << 20}) {
     const std::string value(size, 'v');

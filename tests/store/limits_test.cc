@@ -53,6 +53,105 @@ class Limits : public testing::Test {
   Machine machine_{{.least_allowance = kAllowance}};
 };
 
+constexpr EntryLimits kOwing{.lua_bytes = kLeastLuaBytes, .reply = 5000};
+const std::string kNotExecuted = "-" + std::string(kErrOwedReply) + "\r\n";
+const std::string kSpared = "-" + std::string(kErrSparedKey) + "\r\n";
+
+class OwingLimits : public Limits {
+ protected:
+  // The list q has twenty elements of 1,000 bytes, and the node itself allows short replies only.
+  OwingLimits() {
+    Eval("for i = 1, 20 do redis.call('RPUSH', 'q', string.rep('x', 1000)) end", std::nullopt);
+    machine_.SetLocalLimits({.headroom = 0});
+  }
+  std::string InExec(const std::vector<Words>& steps, const EntryLimits& limits = kOwing) {
+    return Apply({Exec(steps)}, limits);
+  }
+  static size_t ElementsIn(std::string_view reply) { return std::ranges::count(reply, '$'); }
+};
+
+TEST_F(OwingLimits, TheEnvelopeHasVersion5) {
+  EnvelopeWriter writer;
+  const std::string envelope = writer.Finish(5, 6, kOwing);
+  EXPECT_EQ(envelope.front(), 5);
+  EXPECT_EQ(envelope.substr(envelope.size() - 8), std::string("\x88\x13\0\0\0\0\0\0", 8));
+  EXPECT_EQ(EnvelopeReader(envelope).limits(), kOwing);
+  EXPECT_FALSE(Machine({.level_known = kOwedRepliesLevel - 1}).DemandOf(envelope).ok());
+}
+
+TEST_F(OwingLimits, LargePopsOfOneEntryShareTheLimitAndSmallOnesAlwaysRun) {
+  Apply({{"RPUSH", "small", "a"}}, std::nullopt);
+  const std::string replies = Apply({{"LPOP", "q", "3"},
+                                     {"LPOP", "q", "3"},
+                                     {"LPOP", "q"},
+                                     {"LPOP", "q"},
+                                     {"LPOP", "q"},
+                                     {"LPOP", "small"}},
+                                    kOwing);
+  EXPECT_EQ(ElementsIn(replies), 6U);
+  EXPECT_TRUE(replies.ends_with(kNotExecuted + "$1\r\na\r\n"));
+  EXPECT_EQ(Read({"LLEN", "q"}), ":15\r\n");
+}
+
+TEST_F(OwingLimits, ASingleValueOfAnySizeCanBeRemoved) {
+  const std::string value(size_t{2} << 20, 'v');
+  Apply({{"SET", "k", value}}, std::nullopt);
+  EXPECT_TRUE(Apply({{"GETDEL", "k"}}, kOwing).contains(value));
+}
+
+TEST_F(OwingLimits, AnEntryWithoutTheLimitRunsAsInEarlierReleases) {
+  EXPECT_EQ(Apply({{"LPOP", "q", "20"}}, EntryLimits{}),
+            "-ERR reply too large; the command was executed\r\n");
+  EXPECT_EQ(Read({"EXISTS", "q"}), ":0\r\n");
+}
+
+TEST_F(OwingLimits, ATransferBetweenCountersStaysWhole) {
+  EXPECT_EQ(InExec({{"SORT_RO", "q", "ALPHA"},
+                    {"DECRBY", "a", "5"},
+                    {"INCRBY", "b", "5"},
+                    {"DEL", "q", "b"},
+                    {"DEL", "a"}}),
+            "*5\r\n-ERR reply too large\r\n:-5\r\n:5\r\n" + kSpared + ":1\r\n");
+}
+
+TEST_F(OwingLimits, NoLaterStepDestroysWhatARefusedOneWasToRead) {
+  const Words reads[] = {{"LRANGE", "q", "0", "-1"},
+                         {"COPY", "q", "kept"},
+                         {"EVAL", "return redis.pcall('LRANGE', KEYS[1], 0, -1)", "1", "q"},
+                         {"EVAL_RO", "return redis.call('LRANGE', KEYS[1], 0, 7)", "1", "q"}};
+  const Words removals[] = {{"UNLINK", "q"},   {"LTRIM", "q", "1", "0"},
+                            {"SET", "q", "v"}, {"EXPIRE", "q", "0"},
+                            {"FLUSHALL"},      {"EVAL", "return redis.pcall('DEL', 'q')", "0"}};
+  EntryLimits limits = kOwing;
+  limits.hard = machine_.DataBytes() + 1000;
+  for (const Words& read : reads) {
+    for (const Words& removal : removals) {
+      EXPECT_TRUE(InExec({read, removal}, limits).ends_with(kSpared)) << read[0] << removal[0];
+      ASSERT_EQ(Read({"LLEN", "q"}), ":20\r\n");
+    }
+  }
+  EXPECT_EQ(InExec({{"DEL", "q"}}, limits), "*1\r\n:1\r\n") << "the next transaction is free";
+}
+
+TEST_F(OwingLimits, AReadThatIsTooLargeLosesNoOtherStepsElement) {
+  const std::string reply = InExec({{"LPOP", "q"}, {"LRANGE", "q", "0", "-1"}, {"LLEN", "q"}});
+  EXPECT_EQ(ElementsIn(reply), 1U);
+  EXPECT_TRUE(reply.ends_with("-ERR reply too large\r\n:19\r\n")) << reply;
+}
+
+TEST_F(OwingLimits, TheResultOfAScriptThatHasWrittenIsDelivered) {
+  const Words drain{
+      "EVAL", "local all = {} for i = 1, 12 do all[i] = redis.call('LPOP', 'q') end return all",
+      "0"};
+  const std::string replies = Apply({drain, drain, {"EVAL", "return 7", "0"}}, kOwing);
+  EXPECT_EQ(ElementsIn(replies), 12U);
+  EXPECT_TRUE(replies.ends_with(kNotExecuted + ":7\r\n"));
+  EXPECT_EQ(Read({"LLEN", "q"}), ":8\r\n");
+  EXPECT_EQ(Eval("redis.call('DEL', 'k') local t = {'x'} for i = 1, 99 do t = {t, t} end return t",
+                 kOwing),
+            "-ERR reply too large; the command was executed\r\n");
+}
+
 TEST_F(Limits, TheEnvelopeCarriesThem) {
   EnvelopeWriter writer;
   const std::string_view argv[] = {"del", "k"};

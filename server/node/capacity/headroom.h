@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "server/config/limits.h"
 #include "store/command/bounds.h"
 
 namespace kvorum::server {
@@ -60,6 +61,14 @@ inline uint64_t MemoryBesideData(const MemoryFacts& facts) {
   if (facts.machine == 0) return store::kNoLimit;
   const uint64_t usable = UsableMemory(facts);
   return usable - std::min(usable, facts.used);
+}
+
+// For the replies that an entry owes. It is what an idle node allows any reply, and fits into a
+// message to another node.
+inline uint64_t MostOwedBytes(const MemoryFacts& facts) {
+  const uint64_t usual = std::max<uint64_t>(Headroom(facts) / 2, store::kLeastAllowanceBytes);
+  return std::clamp<uint64_t>(std::min(usual, MemoryBesideData(facts) / 3), kAlwaysFitsBytes,
+                              store::kMaxStringBytes);
 }
 
 }  // namespace kvorum::server

@@ -217,6 +217,7 @@ std::optional<store::EntryLimits> Room::EntryLimits() const {
   const uint64_t data = machine.DataBytes();
   store::EntryLimits limits{.work = WorkLimit(), .lua_bytes = LuaBytes(facts)};
   limits.hard = data + std::min(Headroom(facts), store::kNoLimit - data);
+  if (machine.feature_level() >= store::kOwedRepliesLevel) limits.reply = MostOwedBytes(facts);
   const int64_t policy = machine.settings().Get(store::Setting::kMaxmemoryPolicy);
   if (facts.maxmemory != 0 && (policy == 0 || policy == sparing_policy_)) {
     limits.soft = data + facts.maxmemory - std::min(data + facts.maxmemory, UsedBytes());
