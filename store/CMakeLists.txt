@@ -177,6 +177,7 @@ kvorum_library(store
     search/patterns.cc
     search/pipeline.cc
     search/property.cc
+    search/query_memory.cc
     search/query_parser.cc
     search/ranking.cc
     search/run.cc

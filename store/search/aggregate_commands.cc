@@ -4,9 +4,9 @@
 // the index. So its stages, and all pages of its cursor, show one moment. With several shards,
 // each gives the values that it has loaded, and the stages run in the merge.
 #include <algorithm>
-#include <map>
 #include <utility>
 
+#include "store/search/loaded_rows.h"
 #include "store/search/pipeline.h"
 #include "store/search/ranking.h"
 #include "store/search/run.h"
@@ -127,13 +127,15 @@ class AggregateJob final : public Job, private Collector {
 
   bool Finish(Call& call, Slice& slice) override {
     if (!std::exchange(has_left_, true)) LeaveIndex(call, slice);
+    if (!part_) return RunStages(call, slice, [&] { return TakeLoaded(slice); });
     while (!loaded_.empty() && !slice.IsOver()) {
       slice.work += kLookupWork;
-      const Loaded::node_type first = Extract(loaded_.begin());
-      Emit(Value(), first.key(), std::move(first.mapped()), slice);
+      const LoadedRow first = loaded_.TakeFirst();
+      part_->Add({Value(), first.key(), first.values()}, slice);
     }
     if (!loaded_.empty() || !slice.error.empty()) return false;
-    return part_ ? (part_->Reply(call.reply), true) : RunStages(call, slice);
+    part_->Reply(call.reply);
+    return true;
   }
 
   bool Merge(Call& call, Argv parts, Slice& slice) override {
@@ -141,27 +143,23 @@ class AggregateJob final : public Job, private Collector {
       merger_.emplace(parts);
       unmerged_ = query_.nearest ? query_.nearest->count : SIZE_MAX;
     }
-    for (; unmerged_ > 0; --unmerged_) {
-      if (slice.IsOver() || !slice.HasRoomFor(pipeline_.bytes())) return false;
-      const std::optional<PartRow> row = merger_->Next(parts);
-      if (!row) break;
-      slice.work += kLookupWork + kMissWork * std::ssize(parts) + std::ssize(row->rest) / 4;
-      Reader in(row->rest);
-      pipeline_.tuples().Push(GetTuple(in, pipeline_.loaded_columns()));
-    }
-    unmerged_ = 0;
-    return RunStages(call, slice);
+    return RunStages(call, slice, [&]() -> std::optional<Tuple> {
+      const std::optional<PartRow> row = unmerged_ > 0 ? merger_->Next(parts) : std::nullopt;
+      if (!row) return std::nullopt;
+      --unmerged_;
+      slice.work += kMissWork * std::ssize(parts);
+      return Decode(row->rest, slice);
+    });
   }
 
   [[nodiscard]] bool has_left_index() const override { return has_left_; }
   [[nodiscard]] size_t bytes() const override {
-    return loaded_bytes_ + pipeline_.bytes() + (scan_ ? scan_->bytes() : 0) +
-           (nearest_ ? nearest_->bytes() : 0) + (part_ ? part_->size() : 0);
+    return loaded_.bytes() + by_distance_.bytes() + pipeline_.bytes() +
+           (scan_ ? scan_->bytes() : 0) + (nearest_ ? nearest_->bytes() : 0) +
+           (part_ ? part_->size() : 0);
   }
 
  private:
-  using Loaded = std::map<std::string, Tuple, std::less<>>;
-
   void TakeOption(Arguments& in) {
     if (in.Take("ADDSCORES")) {
       adds_scores_ = true;
@@ -176,27 +174,31 @@ class AggregateJob final : public Job, private Collector {
     }
   }
 
-  static size_t BytesOfEntry(const Loaded::value_type& entry) {
-    return 2 * sizeof(std::string) + entry.first.size() + entry.second.bytes();
-  }
-
   void Add(RowId id, double score, Matcher& matcher, Slice& slice) override {
     Loader loader(*index_, id, score, matcher, as_arrays_, slice);
-    loaded_bytes_ +=
-        BytesOfEntry(*loaded_.emplace(index_->row(id).key, pipeline_.Load(loader, slice)).first);
+    std::string values;
+    PutTuple(values, pipeline_.Load(loader, slice));
+    loaded_.Add(index_->row(id).key, values);
     slice.work += 2 * kLookupWork;
-    slice.HasRoomFor(loaded_bytes_);
+    slice.HasRoomFor(loaded_.bytes());
   }
 
-  void Remove(RowId id) override { Extract(loaded_.find(index_->row(id).key)); }
+  void Remove(RowId id) override { loaded_.Remove(index_->row(id).key); }
 
-  Loaded::node_type Extract(Loaded::iterator place) {
-    loaded_bytes_ -= BytesOfEntry(*place);
-    return loaded_.extract(place);
+  Tuple Decode(std::string_view values, Slice& slice) const {
+    slice.work += kLookupWork + std::ssize(values) / 4;
+    Reader in(values);
+    return GetTuple(in, pipeline_.loaded_columns());
+  }
+
+  std::optional<Tuple> TakeLoaded(Slice& slice) {
+    if (!by_distance_.empty()) return by_distance_.Pop();
+    if (loaded_.empty()) return std::nullopt;
+    return Decode(loaded_.TakeFirst().values(), slice);
   }
 
   void Emit(const Value& distance, std::string_view key, Tuple tuple, Slice& slice) {
-    if (!part_) return pipeline_.tuples().Push(std::move(tuple));
+    if (!part_) return by_distance_.Push(std::move(tuple));
     std::string rest;
     PutTuple(rest, tuple);
     part_->Add({distance, key, rest}, slice);
@@ -206,7 +208,7 @@ class AggregateJob final : public Job, private Collector {
     if (makes_part) part_.emplace(call);
     if (nearest_) {
       for (const Ranking::Hit* const hit : nearest_->Best(slice)) {
-        const size_t emitted = part_ ? part_->size() : pipeline_.bytes();
+        const size_t emitted = part_ ? part_->size() : by_distance_.bytes();
         if (!slice.HasRoomFor(emitted) || !slice.AllowsResultsOf(emitted)) break;
         Loader loader(*index_, hit->row, hit->score, nearest_->matcher(), as_arrays_, slice);
         Emit(hit->value, hit->key, pipeline_.Load(loader, slice), slice);
@@ -216,8 +218,8 @@ class AggregateJob final : public Job, private Collector {
     scan_.reset();
   }
 
-  bool RunStages(Call& call, Slice& slice) {
-    if (!pipeline_.Advance(slice)) return false;
+  bool RunStages(Call& call, Slice& slice, absl::FunctionRef<std::optional<Tuple>()> input) {
+    if (!slice.error.empty() || !pipeline_.Advance(input, slice)) return false;
     if (page_size_ == 0) {
       ReplyTuples(pipeline_.tuples(), pipeline_.total(), pipeline_.columns(), call.reply);
       return true;
@@ -233,9 +235,11 @@ class AggregateJob final : public Job, private Collector {
     if (call.is_inner()) slice.Fail("ERR WITHCURSOR is not allowed in a transaction");
     if (has_rest && engine.cursors().size() >= kMaxCursors)
       slice.Fail("ERR there are at most " + std::to_string(kMaxCursors) + " cursors");
-    if (has_rest && *engine.query_bytes() > call.most_scratch()) slice.Fail(kErrQueryMemory);
+    // Each query gets some memory, however much the others hold, but a cursor would keep it.
+    const QueryMemory& memory = *engine.query_memory();
+    if (has_rest && memory.used > memory.limit) slice.HasRoomFor(slice.most_bytes + 1);
     if (!slice.error.empty()) return;
-    auto cursor = std::make_unique<Cursor>(engine.query_bytes());
+    auto cursor = std::make_unique<Cursor>(engine.query_memory());
     cursor->schema = schema_;
     cursor->prefixes = schema_->prefixes;
     cursor->user = UserOf(call);
@@ -254,8 +258,8 @@ class AggregateJob final : public Job, private Collector {
   size_t page_size_ = 0;  // 0: there is no cursor
   int64_t idle_ms_ = kMaxCursorIdleMs;
   const Index* index_ = nullptr;
-  Loaded loaded_;  // by key, which is the order of the tuples
-  size_t loaded_bytes_ = 0;
+  LoadedRows loaded_;
+  Tuples by_distance_;  // in its place, for KNN
   std::optional<Scan> scan_;
   std::optional<Ranking> nearest_;
   bool has_left_ = false;

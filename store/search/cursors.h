@@ -14,13 +14,14 @@
 #include <vector>
 
 #include "base/time.h"
+#include "store/search/query_memory.h"
 #include "store/search/schema.h"
 #include "store/search/table.h"
 
 namespace kvorum::store::search {
 
 struct Cursor {
-  explicit Cursor(std::shared_ptr<size_t> total_bytes) : memory(std::move(total_bytes)) {}
+  explicit Cursor(std::shared_ptr<QueryMemory> all) : memory(std::move(all)) {}
 
   [[nodiscard]] size_t Bytes() const {
     size_t bytes = sizeof(Cursor) + rest.bytes();

@@ -3,6 +3,7 @@
 // The commands that change definitions and aliases. They never look at an index, because only the
 // definitions are replicated. Programs compare the errors that have no code.
 #include <algorithm>
+#include <deque>
 #include <string>
 #include <vector>
 
@@ -98,22 +99,27 @@ void FtAlter(Call& call) {
   call.reply.Ok();
 }
 
-// In the order of their keys, because that of the table differs between clusters.
+// In the order of their keys, because that of the table differs between clusters. The node may be
+// full, so nothing holds a copy of all keys. A record does not move before it is removed.
 void DeleteDocuments(Call& call, const Schema& schema) {
   if (call.Db() == nullptr || schema.fields.empty()) return;
-  std::vector<std::string> keys;
+  std::deque<const Record*> records;
   std::vector<FieldValues> values;
   call.Db()->ForEach([&](const Record* record) {
     if (record->is_string() || !schema.Covers(record->key()) ||
         !call.group().own.slots.Has(SlotOf(record->key())))
       return;
     std::optional<Source> source = Source::Of(schema, record, call.now());
-    if (source && !source->ReadAll(values)) keys.emplace_back(record->key());
+    if (source && !source->ReadAll(values)) records.push_back(record);
   });
-  std::ranges::sort(keys);
-  for (const std::string& key : keys) {
+  std::ranges::sort(records, {}, &Record::key);
+  for (; !records.empty(); records.pop_front()) {
+    const std::string key(records.front()->key());
     call.Remove(key);
     call.Replicate({"DEL", key});
+    if (call.feature_level() >= kSteadyCaptureLevel && call.keyspace().captures().has_pending())
+      AppendCaptured(call.context());
+    call.WritableKeyspace().index_feed().Relieve();
   }
 }
 
@@ -124,8 +130,10 @@ void FtDropindex(Call& call) {
   const Definition* const definition = FindToChange(call, call.Arg(1), schema);
   if (definition == nullptr) return;
   if (deletes && call.group().IsSharded()) return call.reply.Error(kErrShardsInTransaction);
-  if (deletes) DeleteDocuments(call, schema);
+  // The index goes first, so that it need not follow the deletions.
+  const IndexDefinitions::Words words = definition->second;  // the schema has views into them
   call.WritableKeyspace().EditIndexes().Remove(definition->first);
+  if (deletes) DeleteDocuments(call, schema);
   call.reply.Ok();
 }
 

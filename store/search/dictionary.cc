@@ -3,6 +3,8 @@
 
 #include <xxhash.h>
 
+#include "base/deduct.h"
+
 namespace kvorum::store::search {
 namespace {
 
@@ -55,7 +57,7 @@ void Dictionary::Unpost(TermId id, RowId row) {
   if (!term.rows.empty()) return;
   ids_.erase(NameOfTerm(term.field, term.text));
   if (term.stem_hash) by_stem_.erase({*term.stem_hash, id});
-  bytes_ -= BytesOfTerm(term.text);
+  Deduct(bytes_, BytesOfTerm(term.text));
   terms_.Release(id);
 }
 

@@ -5,6 +5,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/deduct.h"
 #include "store/keyspace/slot.h"
 
 namespace kvorum::store::search {
@@ -83,6 +84,8 @@ void Engine::FollowDefinitions(Keyspace& keyspace) {
     for (const std::string& prefix : local.schema->prefixes) prefixes.Add(prefix);
   }
   keyspace.index_feed().Listen(std::move(prefixes));
+  KV_CHECK(!indexes_.empty() || bytes_ == 0);
+  keyspace.index_feed().SetTaker([this, &keyspace] { TakeNews(keyspace); });
 }
 
 void Engine::FollowSlots(LocalIndex& local, const SlotSet& changed) {
@@ -112,7 +115,7 @@ void Engine::Drop(LocalIndex& local) {
   local.backfill.reset();
   if (local.index == nullptr) return;
   const size_t bytes = local.index->bytes() + local.index->garbage_bytes();
-  bytes_ -= local.index->bytes();
+  Deduct(bytes_, local.index->bytes());
   local.index->EndWatchers();
   if (local.index->end_of_rows() > 0) dropped_.push_back({std::move(local.index), bytes});
   local.index.reset();
@@ -166,7 +169,7 @@ void Engine::StepBackfill(LocalIndex& local, const Keyspace& keyspace, Work& wor
 void Engine::Collect(LocalIndex& local, Work& work, Work most_work) {
   const size_t before = local.index->bytes();
   while (local.index->has_garbage() && work < most_work) local.index->CollectOneRow(work);
-  bytes_ -= before - local.index->bytes();
+  Deduct(bytes_, before - local.index->bytes());
 }
 
 void Engine::FreeDropped(Work& work, Work most_work) {

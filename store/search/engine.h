@@ -83,10 +83,10 @@ class Engine {
   [[nodiscard]] Cursors& cursors() { return cursors_; }
   [[nodiscard]] const Cursors& cursors() const { return cursors_; }
   [[nodiscard]] Micros now() const { return now_; }
-  // Each running query and each cursor holds a copy.
-  [[nodiscard]] const std::shared_ptr<size_t>& query_bytes() const { return query_bytes_; }
+  // Each running or waiting query and each cursor holds a copy.
+  [[nodiscard]] const std::shared_ptr<QueryMemory>& query_memory() const { return query_memory_; }
   [[nodiscard]] size_t running_queries() const {
-    return static_cast<size_t>(query_bytes_.use_count()) - 1 - cursors_.size();
+    return static_cast<size_t>(query_memory_.use_count()) - 1 - cursors_.size();
   }
 
   [[nodiscard]] size_t bytes() const { return bytes_; }
@@ -120,7 +120,7 @@ class Engine {
   ByName indexes_;
   std::vector<Dropped> dropped_;
   Cursors cursors_;
-  std::shared_ptr<size_t> query_bytes_ = std::make_shared<size_t>(0);
+  std::shared_ptr<QueryMemory> query_memory_ = std::make_shared<QueryMemory>();
   size_t bytes_ = 0;
   uint64_t serials_ = 0;
   uint64_t headroom_ = UINT64_MAX;

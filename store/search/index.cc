@@ -5,6 +5,8 @@
 
 #include <algorithm>
 
+#include "base/deduct.h"
+
 namespace kvorum::store::search {
 namespace {
 
@@ -175,16 +177,19 @@ void Index::Remove(RowId id) {
   if (live_.Has(id)) {
     for (Watcher* const watcher : watchers_) watcher->RowRemoved(id);
     live_.Remove(id);
-    --documents_;
-    words_ -= row.words;
-    postings_ -= row.postings;
+    Deduct(documents_, 1);
+    Deduct(words_, row.words);
+    Deduct(postings_, row.postings);
   }
   for (const auto& codes : vectors_) {
-    if (codes != nullptr && codes->Remove(id)) vector_bytes_ -= codes->bytes_per_vector();
+    if (codes != nullptr && codes->Remove(id)) Deduct(vector_bytes_, codes->bytes_per_vector());
   }
   SetDeadline(id, std::nullopt);
-  by_key_.erase(NameOfKey(row.key));
-  row_bytes_ -= BytesOfRow(row);
+  const size_t erased = by_key_.erase(NameOfKey(row.key));
+  Deduct(row_bytes_, BytesOfRow(row));
+  KV_CHECK(erased == 1 && documents_ <= by_key_.size());
+  KV_CHECK(!by_key_.empty() ||
+           (row_bytes_ + vector_bytes_ + words_ + postings_ == 0 && deadlines_.empty()));
   garbage_bytes_ += BytesOfRow(row);
   removed_.push_back(id);
 }
@@ -196,8 +201,10 @@ void Index::CollectOneRow(Work& work) {
   for (const TermId term : row.terms) dictionary_.Unpost(term, id);
   for (const RowNumber& number : row.numbers) numbers_.erase({number.value, id, number.field});
   work += (1 + std::ssize(row.terms) + std::ssize(row.numbers)) * kLookupWork;
-  garbage_bytes_ -= BytesOfRow(row);
+  Deduct(garbage_bytes_, BytesOfRow(row));
   rows_.Release(id);
+  KV_CHECK(has_garbage() == (garbage_bytes_ > 0));
+  KV_CHECK(has_garbage() || !by_key_.empty() || (bytes() == 0 && numbers_.empty()));
 }
 
 void Index::EndWatchers() {

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <map>
+#include <ranges>
 
 namespace kvorum::store::search {
 namespace {
@@ -233,31 +234,38 @@ Tuple Pipeline::Load(Loader& loader, Slice& slice) const {
   return tuple;
 }
 
-bool Pipeline::Advance(Slice& slice) {
-  for (; stage_ < stages_.size(); ++stage_) {
-    Stage& stage = *stages_[stage_].stage;
-    for (bool has_more = true; has_more;) {
-      if (slice.IsOver() || !slice.HasRoomFor(bytes())) return false;
-      slice.work += kMissWork * static_cast<Work>(1 + stages_[stage_].columns);
-      if (tuples_.empty()) {
-        has_more = stage.Flush(next_);
-        continue;
-      }
-      Tuple tuple = tuples_.Pop();
-      tuple.values.resize(std::max(tuple.values.size(), stages_[stage_].columns));
-      stage.Take(std::move(tuple), next_, slice);
-      ++taken_;
+bool Pipeline::Advance(absl::FunctionRef<std::optional<Tuple>()> input, Slice& slice) {
+  while (source_ <= stages_.size()) {
+    if (slice.IsOver() || !slice.HasRoomFor(bytes())) return false;
+    if (!passing_) {
+      stage_ = source_;
+      passing_ = source_ == 0 ? input() : Counted(source_ - 1, &Stage::Flush);
+      slice.work += kMissWork * static_cast<Work>(1 + (passing_ ? passing_->values.size() : 0));
+      if (!passing_) ++source_;
+    } else if (stage_ == stages_.size()) {
+      tuples_.Push(*std::exchange(passing_, std::nullopt));
+    } else {
+      Planned& planned = stages_[stage_];
+      slice.work += kMissWork * static_cast<Work>(1 + planned.columns);
+      passing_->values.resize(std::max(passing_->values.size(), planned.columns));
+      ++planned.taken;
+      if (!Counted(stage_++, [&](Stage& stage) { return stage.Take(*passing_, slice); }))
+        passing_.reset();
     }
-    if (stage.pages()) total_ = taken_;
-    taken_ = 0;
-    std::swap(tuples_, next_);
   }
+  KV_CHECK(held_bytes_ == 0);
   return true;
 }
 
+size_t Pipeline::total() const {
+  for (const Planned& planned : stages_ | std::views::reverse) {
+    if (planned.stage->pages()) return planned.taken;
+  }
+  return tuples_.all().size();
+}
+
 size_t Pipeline::bytes() const {
-  return tuples_.bytes() + next_.bytes() +
-         (stage_ < stages_.size() ? stages_[stage_].stage->bytes() : 0);
+  return tuples_.bytes() + held_bytes_ + (passing_ ? passing_->bytes() : 0);
 }
 
 }  // namespace kvorum::store::search

@@ -4,7 +4,10 @@
 // tuples are loaded, it needs neither the index nor the keys.
 #pragma once
 
+#include <absl/functional/function_ref.h>
+
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -12,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/deduct.h"
 #include "store/search/arguments.h"
 #include "store/search/property.h"
 #include "store/search/stages.h"
@@ -41,14 +45,14 @@ class Pipeline {
 
   [[nodiscard]] Tuple Load(Loader& loader, Slice& slice) const;
   [[nodiscard]] size_t loaded_columns() const { return loaded_columns_; }
-  // The input. Then the output, once Advance was true.
+  // The output, once Advance was true.
   [[nodiscard]] Tuples& tuples() { return tuples_; }
-  // True: all stages have run.
-  bool Advance(Slice& slice);
+  // Takes tuples from `input`, until that has none left. True: all stages have run.
+  bool Advance(absl::FunctionRef<std::optional<Tuple>()> input, Slice& slice);
 
   [[nodiscard]] const std::vector<std::string>& columns() const { return columns_; }
   // The number of tuples before the last LIMIT or MAX, or else that of the output.
-  [[nodiscard]] size_t total() const { return total_.value_or(tuples_.all().size()); }
+  [[nodiscard]] size_t total() const;
   [[nodiscard]] size_t bytes() const;
 
  private:
@@ -57,18 +61,29 @@ class Pipeline {
   struct Planned {
     std::unique_ptr<Stage> stage;
     size_t columns;  // of its input, and of what it sets
+    size_t taken = 0;
   };
+
+  // Calls a function of this stage, and counts the change in what the stage holds.
+  template <class Function>
+  auto Counted(size_t number, Function function) {
+    Stage& stage = *stages_[number].stage;
+    Deduct(held_bytes_, stage.bytes());
+    auto result = std::invoke(function, stage);
+    held_bytes_ += stage.bytes();
+    return result;
+  }
 
   std::vector<std::pair<Property, size_t>> loads_;  // with the column
   bool loads_all_ = false;
   size_t loaded_columns_ = 0;
   std::vector<Planned> stages_;
   std::vector<std::string> columns_;
-  size_t stage_ = 0;
-  size_t taken_ = 0;  // by that stage
+  size_t source_ = 0;  // of new tuples. 0: the input; otherwise the stage before this one
+  std::optional<Tuple> passing_;
+  size_t stage_ = 0;       // that it has reached
+  size_t held_bytes_ = 0;  // by all stages
   Tuples tuples_;
-  Tuples next_;
-  std::optional<size_t> total_;
 };
 
 }  // namespace kvorum::store::search

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/deduct.h"
+
 namespace kvorum::store::search {
 namespace {
 
@@ -75,15 +77,16 @@ void Ranking::Add(RowId id, double score, Matcher& matcher, Slice& slice) {
   if (hits_.size() <= needed_ + spares_) return;
   bound_ = std::move(hits_.extract(std::prev(hits_.end())).value());
   by_row_.erase(bound_->row);
-  bytes_ -= BytesOfHit(*bound_);
+  Deduct(bytes_, BytesOfHit(*bound_));
 }
 
 void Ranking::Remove(RowId id) {
   const auto found = by_row_.find(id);
   if (found == by_row_.end()) return;
-  bytes_ -= BytesOfHit(*found->second);
+  Deduct(bytes_, BytesOfHit(*found->second));
   hits_.erase(found->second);
   by_row_.erase(found);
+  KV_CHECK(hits_.size() == by_row_.size());
 }
 
 size_t Ranking::matches() const {

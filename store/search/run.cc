@@ -11,38 +11,54 @@ namespace {
 
 constexpr std::string_view kScorers[] = {"TFIDF",        "TFIDF.DOCNORM", "BM25",   "BM25STD",
                                          "BM25STD.NORM", "BM25STD.TANH",  "DISMAX", "DOCSCORE"};
-// A small query runs however much memory the others use.
-constexpr size_t kAlwaysAllowedBytes = size_t{1} << 20;
 
 class Run final : public SlicedRead {
  public:
-  explicit Run(const Call& call)
-      : began_at_(call.display_now()), memory_(call.context().search->query_bytes()) {}
+  Run(const Call& call, bool may_wait)
+      : began_at_(call.display_now()),
+        may_wait_(may_wait),
+        memory_(call.context().search->query_memory()) {}
 
   // Writes the reply if it returns kNothing.
   Needs Continue(Call& call, absl::FunctionRef<std::unique_ptr<Job>()> make, Work most_work) {
-    const size_t most_bytes = std::min<uint64_t>(call.most_scratch(), SIZE_MAX / 2);
+    const bool runs = memory_.MayRun();
     Slice slice{.database = call.Db(),
                 .now = call.now(),
-                .most_bytes = std::max(most_bytes - std::min(most_bytes, memory_.of_others()),
-                                       kAlwaysAllowedBytes),
+                .most_bytes = memory_.most_bytes(),
                 .most_work = most_work};
     const size_t begin = call.reply.size();
-    const Needs next = Step(call, make, slice);
-    if (next != Needs::kNothing && job_->timeout_ms != 0 &&
-        call.display_now() - began_at_ > static_cast<UnixMs>(job_->timeout_ms))
+    Needs next = runs ? Step(call, make, slice) : Needs::kSlice;
+    if (job_ != nullptr) {
+      timeout_ms_ = job_->timeout_ms;
+      if (!KeepsJob(next, slice)) {
+        call.reply.Truncate(begin);
+        next = Needs::kSlice;
+      }
+    }
+    if (next != Needs::kNothing && timeout_ms_ != 0 &&
+        call.display_now() - began_at_ > static_cast<UnixMs>(timeout_ms_))
       slice.Fail("ERR the query has exceeded its TIMEOUT");
-    const size_t bytes = job_ == nullptr ? 0 : job_->request_bytes + job_->bytes();
-    memory_.Set(bytes);
-    if (next == Needs::kNothing ? slice.error.empty() : slice.HasRoomFor(bytes)) return next;
+    if (slice.error.empty()) return next;
     job_.reset();
-    memory_.Set(0);
+    memory_.Hold(0);
     call.reply.Truncate(begin);
     call.reply.Error(slice.error);
     return Needs::kNothing;
   }
 
  private:
+  // Counts the job's memory. False: the query waits for memory, and then starts again.
+  bool KeepsJob(Needs next, Slice& slice) {
+    const size_t bytes = job_->request_bytes + job_->bytes();
+    const bool continues = next != Needs::kNothing && slice.HasRoomFor(bytes);
+    if (!may_wait_ || (!continues && slice.refused_bytes == 0)) return memory_.Hold(bytes), true;
+    if (continues ? memory_.Keep(bytes) : !memory_.MayHopeFor(slice.refused_bytes)) return true;
+    job_.reset();
+    memory_.Wait(std::max(bytes, slice.refused_bytes));
+    slice.error.clear();
+    return false;
+  }
+
   Needs Step(Call& call, absl::FunctionRef<std::unique_ptr<Job>()> make, Slice& slice) {
     const Form form = FormOf(call);
     if (!form.parts.empty()) {
@@ -76,7 +92,7 @@ class Run final : public SlicedRead {
     if (local.index == nullptr && form.parts.empty()) {
       slice.Fail("OOM this node has too little free memory for the index");
     } else if (job_ == nullptr || serial_ != local.serial) {
-      if (form.parts.empty()) ++local.uses;
+      if (form.parts.empty() && serial_ != local.serial) ++local.uses;
       serial_ = local.serial;
       job_ = make();
       job_->makes_part = form.makes_part;
@@ -88,7 +104,9 @@ class Run final : public SlicedRead {
   }
 
   UnixMs began_at_;
-  MemoryShare memory_;
+  bool may_wait_;
+  size_t timeout_ms_ = 0;
+  Admission memory_;
   uint64_t serial_ = 0;
   std::unique_ptr<Job> job_;
 };
@@ -96,7 +114,7 @@ class Run final : public SlicedRead {
 // In a transaction. No later step sees the reply, so nodes may differ.
 void RunWithoutPause(Call& call, absl::FunctionRef<std::unique_ptr<Job>()> make) {
   constexpr Work kParts = 4;
-  Run run(call);
+  Run run(call, /*may_wait=*/false);
   SlicedRead::Needs needs = SlicedRead::Needs::kSlice;
   for (Work part = 0; part < kParts && needs == SlicedRead::Needs::kSlice; ++part)
     needs = run.Continue(call, make, kMaxUnslicedWork / kParts);
@@ -136,7 +154,7 @@ void RunJob(Call& call, absl::FunctionRef<std::unique_ptr<Job>()> make) {
   engine.Follow(call.context().keyspace);
   std::unique_ptr<SlicedRead>* const read = call.context().sliced;
   if (read == nullptr) return RunWithoutPause(call, make);
-  if (*read == nullptr) *read = std::make_unique<Run>(call);
+  if (*read == nullptr) *read = std::make_unique<Run>(call, /*may_wait=*/true);
   (*read)->needs = static_cast<Run&>(**read).Continue(call, make, engine.slice_work);
 }
 

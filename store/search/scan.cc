@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/deduct.h"
 #include "base/prefetch.h"
 
 namespace kvorum::store::search {
@@ -27,7 +28,7 @@ void Scan::RowAdded(RowId id) {
 
 void Scan::RowRemoved(RowId id) {
   if (!matched_.Remove(id)) return;
-  --matches_;
+  Deduct(matches_, 1);
   collector_.Remove(id);
 }
 

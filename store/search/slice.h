@@ -24,7 +24,8 @@ struct Slice {
   size_t most_bytes = SIZE_MAX;  // for the whole query
   Work most_work = kSliceWork;
   Work work = 0;
-  std::string error{};  // with its code
+  std::string error{};       // with its code
+  size_t refused_bytes = 0;  // not 0: the error is that there was no room for so many
 
   [[nodiscard]] bool IsOver() const { return work >= most_work; }
   void Fail(std::string_view text) {
@@ -45,7 +46,10 @@ struct Slice {
     return error.empty();
   }
   bool HasRoomFor(size_t bytes) {
-    if (bytes > most_bytes) Fail(kErrQueryMemory);
+    if (bytes > most_bytes && error.empty()) {
+      refused_bytes = bytes;
+      Fail(kErrQueryMemory);
+    }
     return error.empty();
   }
   // The key must have a row in an index with this schema.

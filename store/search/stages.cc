@@ -6,6 +6,8 @@
 #include <set>
 #include <utility>
 
+#include "base/deduct.h"
+
 namespace kvorum::store::search {
 namespace {
 
@@ -16,11 +18,11 @@ class ApplyStage final : public Stage {
   ApplyStage(Expression expression, std::optional<size_t> column)
       : expression_(std::move(expression)), column_(column) {}
 
-  void Take(Tuple tuple, Tuples& out, Slice& slice) override {
+  bool Take(Tuple& tuple, Slice& slice) override {
     Value value = expression_.Evaluate(tuple.values, slice);
-    if (!column_ && !IsTrue(value)) return;
-    if (column_) tuple.values[*column_] = std::move(value);
-    out.Push(std::move(tuple));
+    if (!column_) return IsTrue(value);
+    tuple.values[*column_] = std::move(value);
+    return true;
   }
 
  private:
@@ -32,9 +34,9 @@ class LimitStage final : public Stage {
  public:
   LimitStage(size_t offset, size_t count) : offset_(offset), count_(count) {}
 
-  void Take(Tuple tuple, Tuples& out, Slice& /*slice*/) override {
-    if (seen_ >= offset_ && seen_ - offset_ < count_) out.Push(std::move(tuple));
-    ++seen_;
+  bool Take(Tuple& /*tuple*/, Slice& /*slice*/) override {
+    const size_t number = seen_++;
+    return number >= offset_ && number - offset_ < count_;
   }
   [[nodiscard]] bool pages() const override { return true; }
 
@@ -49,16 +51,16 @@ class SortStage final : public Stage {
   SortStage(std::vector<SortKey> keys, size_t most)
       : most_(most), sorted_(Earlier{std::move(keys)}) {}
 
-  void Take(Tuple tuple, Tuples& /*out*/, Slice& slice) override {
+  bool Take(Tuple& tuple, Slice& slice) override {
     slice.work += 2 * kLookupWork;
     bytes_ += kNodeBytes + tuple.bytes();
     sorted_.insert(std::move(tuple));
     if (most_ != 0 && sorted_.size() > most_) Extract(std::prev(sorted_.end()));
+    return false;
   }
-  bool Flush(Tuples& out) override {
-    if (sorted_.empty()) return false;
-    out.Push(Extract(sorted_.begin()));
-    return true;
+  std::optional<Tuple> Flush() override {
+    KV_CHECK(sorted_.empty() == (bytes_ == 0));
+    return sorted_.empty() ? std::nullopt : std::optional(Extract(sorted_.begin()));
   }
   [[nodiscard]] size_t bytes() const override { return bytes_; }
   [[nodiscard]] bool pages() const override { return most_ != 0; }
@@ -78,7 +80,7 @@ class SortStage final : public Stage {
   using Sorted = std::multiset<Tuple, Earlier>;
 
   Tuple Extract(Sorted::iterator place) {
-    bytes_ -= kNodeBytes + place->bytes();
+    Deduct(bytes_, kNodeBytes + place->bytes());
     return std::move(sorted_.extract(place).value());
   }
 
@@ -151,13 +153,13 @@ class GroupStage final : public Stage {
   GroupStage(std::vector<size_t> keys, std::vector<Reducer> reducers)
       : keys_(std::move(keys)), reducers_(std::move(reducers)) {}
 
-  void Take(Tuple tuple, Tuples& /*out*/, Slice& slice) override {
+  bool Take(Tuple& tuple, Slice& slice) override {
     Value key{.kind = Value::Kind::kList};
     size_t key_bytes = 0;
     for (const size_t column : keys_) {
       key.list.push_back(tuple.values[column].exists() ? tuple.values[column] : Value::Null());
       key_bytes += key.list.back().bytes();
-      if (!slice.HasRoomFor(bytes_ + key_bytes)) return;
+      if (!slice.HasRoomFor(bytes_ + key_bytes)) return false;
     }
     const auto [group, is_new] = groups_.try_emplace(std::move(key), reducers_.size());
     if (is_new) bytes_ += BytesOfGroup(*group);
@@ -169,16 +171,17 @@ class GroupStage final : public Stage {
       bytes_ += reduction.bytes - before;
       slice.work += reduction.distinct.empty() ? kMissWork : kLookupWork;
     }
+    return false;
   }
-  bool Flush(Tuples& out) override {
-    if (groups_.empty()) return false;
-    bytes_ -= BytesOfGroup(*groups_.begin());
+  std::optional<Tuple> Flush() override {
+    KV_CHECK(groups_.empty() == (bytes_ == 0));
+    if (groups_.empty()) return std::nullopt;
+    Deduct(bytes_, BytesOfGroup(*groups_.begin()));
     auto group = groups_.extract(groups_.begin());
     Tuple tuple{std::move(group.key().list), {}};
     for (size_t i = 0; i < reducers_.size(); ++i)
       tuple.values.push_back(group.mapped()[i].Result(reducers_[i].kind));
-    out.Push(std::move(tuple));
-    return true;
+    return tuple;
   }
   [[nodiscard]] size_t bytes() const override { return bytes_; }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The stages of an aggregation. Each takes all tuples of the one before it, one at a time, so that
-// the work can be sliced.
+// The stages of an aggregation. Each tuple passes through them until one holds it back, so only
+// sorting and grouping need memory.
 #pragma once
 
 #include <cstddef>
@@ -20,9 +20,10 @@ namespace kvorum::store::search {
 class Stage {
  public:
   virtual ~Stage() = default;
-  virtual void Take(Tuple tuple, Tuples& out, Slice& slice) = 0;
-  // After the last Take: gives one of the tuples that it has held back. False: none is left.
-  virtual bool Flush(Tuples& /*out*/) { return false; }
+  // True: the tuple goes on to the next stage.
+  virtual bool Take(Tuple& tuple, Slice& slice) = 0;
+  // After the last Take: one of the tuples that it has held back, while any is left.
+  virtual std::optional<Tuple> Flush() { return std::nullopt; }
   // Of what it holds.
   [[nodiscard]] virtual size_t bytes() const { return 0; }
   // Whether it keeps only a part of its input by position.

@@ -14,7 +14,7 @@ Summary SummaryOf(const Engine& engine) {
               .is_starting = engine.is_starting(),
               .queries = engine.running_queries(),
               .cursors = engine.cursors().size(),
-              .query_bytes = *engine.query_bytes()};
+              .query_bytes = engine.query_memory()->used};
   for (const auto& [name, local] : engine.all()) {
     if (local.index == nullptr) {
       ++all.without_memory;

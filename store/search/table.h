@@ -1,34 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The records of an aggregation, and the memory that queries and cursors use.
+// The records of an aggregation.
 #pragma once
 
 #include <cstddef>
 #include <deque>
-#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "base/deduct.h"
 #include "store/search/value.h"
 
 namespace kvorum::store::search {
-
-// A share in a total, which may outlive the engine that shows it.
-class MemoryShare {
- public:
-  explicit MemoryShare(std::shared_ptr<size_t> total) : total_(std::move(total)) {}
-  MemoryShare(const MemoryShare&) = delete;
-  MemoryShare& operator=(const MemoryShare&) = delete;
-  ~MemoryShare() { Set(0); }
-
-  void Set(size_t bytes) { *total_ += bytes - std::exchange(bytes_, bytes); }
-  [[nodiscard]] size_t of_others() const { return *total_ - bytes_; }
-
- private:
-  std::shared_ptr<size_t> total_;
-  size_t bytes_ = 0;
-};
 
 struct Tuple {
   std::vector<Value> values;                                // by column
@@ -52,7 +36,7 @@ class Tuples {
   Tuple Pop() {
     Tuple first = std::move(all_.front());
     all_.pop_front();
-    bytes_ -= first.bytes();
+    Deduct(bytes_, first.bytes());
     return first;
   }
   [[nodiscard]] const std::deque<Tuple>& all() const { return all_; }

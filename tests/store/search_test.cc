@@ -342,6 +342,30 @@ TEST_F(Search, ATimeoutIsAnErrorAndNeverAPartialResult) {
   EXPECT_EQ(Ask(query, nullptr, &read), "-ERR the query has exceeded its TIMEOUT\r\n");
 }
 
+TEST_F(Search, AQueryThatWaitsForMemoryHoldsNoneAndKeepsItsTimeout) {
+  Fill(0, 20'000);
+  Settle();
+  machine().search().query_memory()->limit = 150'000;
+  const Words query{"FT.AGGREGATE", "i",     "*", "GROUPBY", "0",
+                    "REDUCE",       "COUNT", "0", "TIMEOUT", "10"};
+  std::unique_ptr<SlicedRead> running;
+  std::unique_ptr<SlicedRead> waiting;
+  EXPECT_EQ(Ask(query, nullptr, &running), "");
+  const size_t of_one = summary().query_bytes;
+  for (int i = 0; i < 100; ++i) EXPECT_EQ(Ask(query, nullptr, &waiting), "");
+  EXPECT_EQ(summary().query_bytes, of_one);
+  std::unique_ptr<SlicedRead> brief;
+  EXPECT_EQ(Ask({"FT.SEARCH", "i", "@n:[1 1]", "LIMIT", "0", "0"}, nullptr, &brief),
+            "*1\r\n:1\r\n");
+  Advance(11);
+  EXPECT_EQ(Ask(query, nullptr, &waiting), "-ERR the query has exceeded its TIMEOUT\r\n");
+  running = nullptr;
+  waiting = nullptr;
+  brief = nullptr;
+  const QueryMemory& memory = *machine().search().query_memory();
+  EXPECT_EQ(memory.granted + memory.running + memory.waiting.size(), 0U);
+}
+
 TEST_F(Search, AQueryEndsAlthoughItsBestMatchesKeepLeaving) {
   Fill(0, 3000);
   Settle();

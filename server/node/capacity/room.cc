@@ -195,10 +195,11 @@ void Room::BeginTurn(uint64_t buffers) {
   cache_limit_ = CacheLimit();
   FollowLimit();
   MemoryFacts facts = Facts(around_.config().machine_memory);
-  around_.machine().SetLocalLimits({Headroom(facts), WorkLimit(), LuaBytes(facts), LimitInForce(),
-                                    guard_.is_tight(), guard_.must_reclaim(), guard_.measure_at()});
-  // Growth and its copies may use much of the free memory at the same time.
   const uint64_t free = MemoryBesideData(facts);
+  around_.machine().SetLocalLimits({Headroom(facts), WorkLimit(), LuaBytes(facts), LimitInForce(),
+                                    guard_.is_tight(), guard_.must_reclaim(), guard_.measure_at(),
+                                    free});
+  // Growth and its copies may use much of the free memory at the same time.
   const uint64_t share = free / 4;
   around_.member().SetMemoryForLog(share);
   clients_limit_ = ClientsLimit(std::min(free, std::min(free, facts.safe_growth) + buffers));
