@@ -86,6 +86,13 @@ class Listener final : public ReplySink {
  public:
   explicit Listener(bool wants_reply) : wants_reply_(wants_reply) {}
 
+  // As a node that is short of memory does.
+  void Limit(resp::Protocol protocol, size_t bytes) {
+    reply_.SetProtocol(protocol);
+    reply_.Limit(bytes);
+    reply_.LimitValues(bytes, 0);
+  }
+
   resp::Reply* Begin(uint32_t /*command*/, const Origin* /*origin*/) override {
     std::string().swap(outcome.reply);
     return wants_reply_ ? &reply_ : nullptr;
@@ -193,10 +200,10 @@ BoundedPair::Outcome BoundedPair::Run(const Words& words, int times, uint64_t wo
   return outcome;
 }
 
-BoundedPair::Outcome BoundedPair::RunInExec(const Words& words, int times) {
+BoundedPair::Outcome BoundedPair::RunInExec(const std::vector<Words>& steps) {
   Words exec{"exec", "", EncodeWatches(first_->applied(), {})};
-  exec.insert(exec.end(), times,
-              EncodeStep(0, std::vector<std::string_view>(words.begin(), words.end())));
+  for (const Words& words : steps)
+    exec.push_back(EncodeStep(0, std::vector<std::string_view>(words.begin(), words.end())));
   return Apply(ExecRow(), exec, 1, kNoLimit);
 }
 
@@ -206,9 +213,14 @@ BoundedPair::Outcome BoundedPair::Apply(const CommandRow& row, const Words& word
   EnvelopeWriter writer;
   for (int i = 0; i < times; ++i) writer.Add(row.opcode, 0, nullptr, argv);
   const uint64_t before = first_->DataBytes();
-  const std::string& envelope =
-      writer.Finish(now_, 1, EntryLimits{.hard = before + kHeadroom, .work = work_limit});
+  EntryLimits limits{.hard = before + kHeadroom, .work = work_limit};
   Listener first(/*wants_reply=*/true);
+  if (owed_in_) {
+    limits.lua_bytes = kLeastLuaBytes;
+    limits.reply = kHeadroom;
+    first.Limit(*owed_in_, kHeadroom / 16);
+  }
+  const std::string& envelope = writer.Finish(now_, 1, limits);
   const AllocationPeak peak;
   first_->Apply(first_->applied() + 1, envelope, &first);
   Outcome& outcome = first.outcome;

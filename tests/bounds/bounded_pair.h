@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -42,6 +43,8 @@ class BoundedPair {
   void Write(const Words& words, uint8_t database = 0);
   void Configure(std::string_view setting, std::string_view value);
   void AdvanceTime(UnixMs by) { now_ += by; }
+  // From now on, entries have a limit for replies, and the client's node is short of memory.
+  void OweReplies(resp::Protocol protocol) { owed_in_ = protocol; }
 
   struct Outcome {
     std::string reply;          // of the last command
@@ -54,10 +57,12 @@ class BoundedPair {
   // Runs the command `times` in one entry with limits. A read runs once, on the first replica.
   Outcome Run(const Words& words, int times = 1, uint64_t work_limit = kNoLimit);
   // The same for a transaction with these commands.
-  Outcome RunInExec(const Words& words, int times);
+  Outcome RunInExec(const Words& words, int times) { return RunInExec(std::vector(times, words)); }
+  Outcome RunInExec(const std::vector<Words>& steps);
 
   // Of the keys that calls name.
   [[nodiscard]] uint64_t DigestOfKeys() const;
+  [[nodiscard]] bool Has(std::string_view key) const { return first_->Look(0, key).has_value(); }
   [[nodiscard]] bool DigestsAgree() const { return first_->Digest() == second_->Digest(); }
 
  private:
@@ -69,6 +74,7 @@ class BoundedPair {
   std::unique_ptr<Machine> second_;
   std::string filled_;  // a snapshot
   UnixMs now_ = kNow;
+  std::optional<resp::Protocol> owed_in_;
 };
 
 }  // namespace kvorum::store

@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What a command removes reaches its client, or stays: for every row of the command table, alone,
+// in a script, and before a deletion in a transaction.
+#include <algorithm>
+
+#include "store/command/families.h"
+#include "store/command/keys.h"
+#include "tests/bounds/bounded_pair.h"
+#include "tests/bounds/calls.h"
+
+namespace kvorum::store {
+namespace {
+
+constexpr std::string_view kTooLarge = "-ERR reply too large";
+
+std::string Head(const Words& words, const ValueKind& kind) {
+  std::string text;
+  for (const std::string& word : std::span(words).first(std::min<size_t>(words.size(), 12)))
+    text += word.substr(0, 20) + " ";
+  return text + "on " + std::string(kind.name);
+}
+
+bool ReadsFirstKey(const CommandRow& row, const Words& words) {
+  const std::vector<std::string_view> argv(words.begin(), words.end());
+  KeyList keys;
+  KeyFlagsList flags;
+  KeysOf(row, argv, keys);
+  KeyFlagsOf(row, argv, flags);
+  return !keys.empty() && keys[0] == kFirstKey && (flags[0] & kKeyAccess) != 0;
+}
+
+class GeneratedRemovals : public testing::Test {
+ protected:
+  // A pending entry can be read again, but one that was delivered with NOACK cannot.
+  void ExpectNoLoss(const Words& request, const Words& words, const ValueKind& kind) {
+    const uint64_t before = pair_.DigestOfKeys();
+    const BoundedPair::Outcome outcome = pair_.Run(request);
+    EXPECT_TRUE(outcome.replicas_agree) << "replicas differ: " << Head(request, kind);
+    const bool has_changed = pair_.DigestOfKeys() != before;
+    if (outcome.reply.starts_with(kTooLarge)) {
+      const bool is_gone = outcome.growth < 0 || std::ranges::count(words, "NOACK") > 0;
+      EXPECT_FALSE(has_changed && is_gone) << "removed, but not delivered: " << Head(request, kind);
+    }
+    if (outcome.reply.contains("was not executed")) {
+      ++refused_;
+      EXPECT_FALSE(has_changed) << "refused, but changed: " << Head(request, kind);
+      EXPECT_FALSE(kind.name.starts_with("short-") && words.size() < 100)
+          << "it fits, but was refused: " << Head(request, kind);
+    }
+    if (has_changed) pair_.Reset(kind);
+  }
+
+  void ExpectKeptOrDelivered(const CommandRow& row, const Words& words, const ValueKind& kind) {
+    const std::string key(kFirstKey);
+    const BoundedPair::Outcome outcome = pair_.RunInExec({words, {"DEL", key}, {"LAST-STEP"}});
+    EXPECT_TRUE(outcome.replicas_agree) << "replicas differ, before DEL: " << Head(words, kind);
+    const std::string_view first = std::string_view(outcome.reply).substr(4);
+    const bool is_refused = first.starts_with(kTooLarge) || first.starts_with("-OOM");
+    EXPECT_TRUE(outcome.reply.starts_with("*3\r\n") && outcome.reply.contains("unknown command"))
+        << "the other steps have no reply: " << Head(words, kind);
+    if (!is_refused) {
+      EXPECT_FALSE(pair_.Has(key)) << "DEL did not run: " << Head(words, kind);
+    } else if (ReadsFirstKey(row, words)) {
+      ++spared_;
+      EXPECT_TRUE(pair_.Has(key)) << "deleted, but not read: " << Head(words, kind);
+    }
+    pair_.Reset(kind);
+  }
+
+  void Check(const CommandRow& row, const Words& words, const ValueKind& kind) {
+    pair_.OweReplies(++calls_ % 2 == 0 ? resp::Protocol::kResp2 : resp::Protocol::kResp3);
+    if (row.route == Route::kWrite) {
+      ExpectNoLoss(words, words, kind);
+      Words eval{"EVAL", "return redis.pcall(unpack(ARGV))", "0"};
+      eval.insert(eval.end(), words.begin(), words.end());
+      if (!row.Has(kFlagNoScript)) ExpectNoLoss(eval, words, kind);
+    }
+    ExpectKeptOrDelivered(row, words, kind);
+  }
+
+  BoundedPair pair_;
+  int calls_ = 0;
+  int refused_ = 0;
+  int spared_ = 0;
+};
+
+TEST_F(GeneratedRemovals, ReachTheClientOrStay) {
+  for (const CommandRow* const top : StoreIndex().rows()) {
+    for (const CommandRow& row :
+         top->subcommand_count > 0 ? top->subcommands() : std::span(top, 1)) {
+      if (row.Has(kFlagAdmin) || !row.TakesKeys()) continue;
+      const std::vector<Words> calls = CallsOf(row);
+      for (const ValueKind& kind : BoundedPair::Kinds(row)) {
+        pair_.Reset(kind);
+        if (pair_.Run(calls.front()).reply.starts_with("-WRONGTYPE")) continue;
+        pair_.Reset(kind);
+        for (const Words& words : calls) Check(row, words, kind);
+      }
+    }
+  }
+  EXPECT_TRUE(pair_.DigestsAgree());
+  EXPECT_GT(refused_, 50);
+  EXPECT_GT(spared_, 200);
+}
+
+}  // namespace
+}  // namespace kvorum::store
