@@ -35,8 +35,10 @@ bool AppendGate::IsClosed() const {
 // The first test saves a walk through the unsaved entries.
 bool AppendGate::HoldsBesideUnsaved(uint64_t bytes) const {
   const raft::Log& log = member_.core.log();
-  return disk_.Holds(bytes + log.bytes()) ||
-         disk_.Holds(bytes + log.BytesAfter(log.durable_index()));
+  const auto holds = [this](uint64_t all) {
+    return disk_.Holds(all) && !disk_.MustAwaitSnapshot(all);
+  };
+  return holds(bytes + log.bytes()) || holds(bytes + log.BytesAfter(log.durable_index()));
 }
 
 bool AppendGate::Takes(const raft::Append& append) {

@@ -33,10 +33,13 @@ void DiskRoom::Want(uint64_t large_write, Micros now) {
 // `old_files` go without a new snapshot.
 void DiskRoom::FollowWaiting(const Demand& demand, uint64_t old_files) {
   cuttable_ = demand.snapshot_failed ? old_files : old_files + demand.logged;
-  if (waiting_ && (demand.now > waiting_->until || waiting_->bytes <= EntryBytes()))
-    waiting_.reset();
-  has_given_up_ = waiting_ && demand.now - waiting_->since > kAwaitCutUs;
-  wants_snapshot_ = waiting_ && !has_given_up_ && demand.logged > 0;
+  if (!waiting_ || demand.now > waiting_->until || waiting_->bytes <= EntryBytes())
+    return EndWait();
+  const bool lacks_snapshot = !waiting_->has_snapshot && demand.logged > 0;
+  if (!lacks_snapshot && !snapshot_since_look_ && !waiting_->cut_at) waiting_->cut_at = demand.now;
+  has_given_up_ = demand.now - waiting_->since > kAwaitCutUs ||
+                  demand.now - waiting_->cut_at.value_or(demand.now) > kCutTakesUs;
+  wants_snapshot_ = lacks_snapshot && !has_given_up_;
 }
 
 // The old data will compress as it did last time, but what was written since then may not at all.
@@ -64,6 +67,7 @@ uint64_t DiskRoom::WithMargin(uint64_t snapshot) const {
 void DiskRoom::Look(const Demand& demand, std::function<void()> seen) {
   if (std::exchange(looking_, true)) return;
   wrote_ = 0;
+  snapshot_since_look_ = demand.snapshot_runs;
   const uint64_t min_free = demand.min_free;
   const uint64_t next = WithMargin(NextSnapshotBytes(demand.logged));
   // Until the size of a snapshot is known, the estimate may be much too high.
@@ -79,6 +83,7 @@ void DiskRoom::Look(const Demand& demand, std::function<void()> seen) {
       },
       [this, found, demand, seen = std::move(seen)] {
         looking_ = false;
+        snapshot_may_grow_ = snapshot_since_look_;
         unmeasured_ = wrote_ + demand.unsaved;
         const std::optional<disk::SnapshotStore::Room>& room = *found;
         is_growing_ = room && room->is_growing;
@@ -114,7 +119,9 @@ void DiskRoom::Note(const Demand& demand, const disk::SnapshotStore::Room& found
   // Older snapshots, and the log up to the newest one, go without a new snapshot.
   const uint64_t old_log =
       demand.log_bytes - std::min(demand.log_bytes, demand.logged + min_free_ / 2);
-  deducted_from_need_ = std::min(owed_ + min_free_ / 2, older_ + old_log);
+  // A voter that cuts for a write reports those files as free space, so they would count twice.
+  const bool voters_cut = machine_.feature_level() >= store::kWantedSpaceLevel;
+  deducted_from_need_ = voters_cut ? 0 : std::min(owed_ + min_free_ / 2, older_ + old_log);
   snapshot_need_ = owed_ + min_free_ / 2 - deducted_from_need_;
   FollowWaiting(demand, older_ + old_log);
   wanted_ = WantedBytes(min_free_, next);

@@ -63,13 +63,18 @@ class DiskRoom {
     largest_write_ = std::max<uint64_t>(largest_write_, bytes);
     wrote_ += bytes;
     unmeasured_ += bytes;
+    if (waiting_ && IsLargeWrite(bytes) && 2 * bytes + snapshot_need_ >= waiting_->bytes) EndWait();
   }
   // Measure again now. True only when room may soon be short.
   [[nodiscard]] bool IsStale() const {
     return !looking_ && (is_growing_ || (wrote_ > min_free_ / 8 && Left() < 2 * wanted_));
   }
   // A new snapshot begins, of the machine as it is now.
-  void SnapshotBegins() { memory_begun_ = machine_.StoredBytes(); }
+  void SnapshotBegins() {
+    memory_begun_ = machine_.StoredBytes();
+    snapshot_may_grow_ = snapshot_since_look_ = true;
+    if (waiting_) waiting_->has_snapshot = true;
+  }
   // That snapshot is now the newest.
   void SnapshotEnds() {
     memory_then_ = memory_begun_;
@@ -118,6 +123,11 @@ class DiskRoom {
   [[nodiscard]] bool wants_snapshot() const { return wants_snapshot_; }
   [[nodiscard]] bool Holds(uint64_t entry_bytes) const {
     return min_free_ == 0 || Left() >= min_free_ / 4 + entry_bytes;
+  }
+  // A snapshot leaves room only for small entries, and may have used its own since the last
+  // measurement. So a large entry that does not fit beside all of it waits for its end.
+  [[nodiscard]] bool MustAwaitSnapshot(uint64_t entry_bytes) const {
+    return snapshot_may_grow_ && IsLargeWrite(entry_bytes) && !Holds(entry_bytes + owed_);
   }
   // With less free space, a snapshot that this disk could keep might not fit beside the present
   // files.
@@ -192,6 +202,10 @@ class DiskRoom {
   }
   [[nodiscard]] uint64_t WantedBytes(uint64_t min_free, uint64_t snapshot) const;
   void Note(const Demand& demand, const disk::SnapshotStore::Room& found);
+  void EndWait() {
+    waiting_.reset();
+    wants_snapshot_ = has_given_up_ = false;
+  }
   void FollowWaiting(const Demand& demand, uint64_t old_files);
 
   const store::Machine& machine_;
@@ -217,11 +231,15 @@ class DiskRoom {
   struct Waiting {
     uint64_t bytes;
     Micros since;
-    Micros until;  // unless Want is called again
+    Micros until;                    // unless Want is called again
+    bool has_snapshot = false;       // one has begun since
+    std::optional<Micros> cut_at{};  // no further snapshot would help since then
   };
   std::optional<Waiting> waiting_;
   bool wants_snapshot_ = false;
   bool has_given_up_ = false;
+  bool snapshot_may_grow_ = false;    // beyond what free_ shows
+  bool snapshot_since_look_ = false;  // one has run since the last measurement began
   bool running_ = false;
   uint64_t wrote_ = 0;       // bytes that went to the log since the last measurement began
   uint64_t unmeasured_ = 0;  // bytes of the log that free_ may not show

@@ -71,7 +71,9 @@ void MajorityRoom::Update(NodeId id) {
     is_fresh = voter.room > reported / 2 && !voter.report->may_rise && voter.room >= wanted_bytes_;
   }
   const Micros pause = is_fresh ? kReportLastsUs : member_.options.raft.heartbeat_us;
-  if (peer->fitness() <= raft::Fitness::kUnknown || !peer->has_answered() || !IsHeard(id) ||
+  const bool may_be_full = peer->fitness() <= raft::Fitness::kUnknown;
+  if (may_be_full) voter.cuttable = 0;  // it hears of no write that waits
+  if (may_be_full || !peer->has_answered() || !IsHeard(id) ||
       member_.now.boot_us < voter.asked_at + pause) {
     return;
   }

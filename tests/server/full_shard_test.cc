@@ -453,19 +453,22 @@ TEST(LargeValue, LeavesTheSpaceForTheNextSnapshot) {
 }
 
 // The opposite rule: a write that fits is served. The data does not grow, and the small disks have
-// four times as much.
+// about four times as much.
 TEST(LargeValue, WaitsForACutOfTheLog) {
-  for (uint64_t seed = 1; seed <= NumberFromEnvironment("FULL_SHARD_SEEDS", 8); ++seed) {
+  const uint64_t first = NumberFromEnvironment("FULL_SHARD_FIRST", 1);
+  for (uint64_t seed = first; seed < first + NumberFromEnvironment("FULL_SHARD_SEEDS", 8); ++seed) {
     Rng rng(seed);
-    const size_t bytes = rng.Between(kMinFree, 2 * kMinFree);
-    const uint64_t small = 16 * bytes;
+    const size_t bytes = rng.Between(kMinFree / 2, 2 * kMinFree);
+    const uint64_t small = rng.Between(16, 19) * bytes + kMinFree;
     const std::vector<uint64_t> layouts[] = {{small},
                                              {small, small, small},
                                              {kAmpleDisk, small, small},
                                              {small, kAmpleDisk, kAmpleDisk}};
     FillingShard shard(layouts[seed % std::size(layouts)]);
-    for (const NodeId id : shard.Running())
-      shard.Ask(id, {"CONFIG", "SET", "snapshot-log-size", std::to_string(kAmpleDisk)});
+    // The log then fills the disk before a snapshot is done.
+    for (const NodeId id : shard.Running()) {
+      if (rng.OneIn(3, 4)) shard.SlowDownDisk(id);
+    }
     const Micros pause = rng.OneIn(1, 2) ? 0 : kSecond / 5;
     for (int turn = 0; turn < 30; ++turn) {
       ASSERT_EQ(shard.Ask(shard.Leader(), {"SET", std::to_string(turn % 4), Noise(rng, bytes)}),
@@ -573,6 +576,9 @@ INSTANTIATE_TEST_SUITE_P(
       return testing::Range(first, first + NumberFromEnvironment("FULL_SHARD_SEEDS", 20));
     }(),
     testing::PrintToStringParamName());
+// A large write counts on a cut twice, and on the cut of a full voter.
+INSTANTIATE_TEST_SUITE_P(Regressions, DrawnDisks, testing::Values(33, 124),
+                         testing::PrintToStringParamName());
 
 }  // namespace
 }  // namespace kvorum::server

@@ -433,7 +433,10 @@ bool Room::MustWaitForDisks(uint64_t bytes) const {
     const bool waits = member.disk_room().LacksRoomFor(bytes) ||
                        bytes + in_flight > member.majority_room().certain_bytes();
     if (waits) member.WantDiskRoom(bytes);
-    return waits;
+    // A burst must not use the room of the next snapshot before that has been measured.
+    const replica::DiskRoom& disk = member.disk_room();
+    return waits || disk.MayRise() ||
+           disk.MustAwaitSnapshot(bytes - std::min(bytes, disk.snapshot_need()));
   }
   return in_flight != 0 && bytes + in_flight > member.majority_room().bytes();
 }
