@@ -76,6 +76,11 @@ TEST_P(FilesTest, WritesReadsAndNames) {
   EXPECT_GT(files->FreeBytes("a").value(), 0u);
 }
 
+// Like ramfs, procfs reports no blocks.
+TEST(PosixFreeBytes, AFileSystemWithoutASizeIsNotFull) {
+  EXPECT_GT(PosixFiles("/").FreeBytes("proc").value(), uint64_t{1} << 40);
+}
+
 // Without direct I/O the same bytes are written in the other way.
 TEST_P(FilesTest, WholeSectorsPastTheCacheAreTheSameBytes) {
   std::string expected(3 * kBlockBytes, 'a');
