@@ -40,17 +40,20 @@ Reply::Part Reply::BeginPart() {
 bool Reply::EndPart(const Part& part, bool executed) {
   const bool is_too_large =
       std::exchange(too_large_, false) || (part.begin > part.end && is_beyond_limit());
-  value_room_ = is_too_large ? part.value_room : std::min(value_room_, part.value_room);
-  next_value_room_ =
-      is_too_large ? part.next_value_room : std::min(next_value_room_, part.next_value_room);
-  if (is_too_large) {
-    Truncate(part.begin);
-    end_ = SIZE_MAX;
-    Error(TooLarge(executed));
+  if (!is_too_large) {
+    end_ = part.end;
+    value_room_ = std::min(value_room_, part.value_room);
+    next_value_room_ = std::min(next_value_room_, part.next_value_room);
+    return false;
   }
+  Truncate(part.begin);
+  end_ = SIZE_MAX;
+  Error(TooLarge(executed));
   // Otherwise each of many such parts would be built up to the limit.
-  end_ = part.end - (is_too_large ? (part.end - std::min(part.end, part.begin)) / 2 : 0);
-  return is_too_large;
+  const size_t left = (part.end - std::min(part.end, part.begin)) / 2;
+  end_ = part.end - left;
+  value_room_ = next_value_room_ = std::min(part.value_room, left);
+  return true;
 }
 
 void Reply::ReplaceByError(bool executed) {
