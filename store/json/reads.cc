@@ -32,8 +32,14 @@ class ReplyText {
   }
   bool Add(Node value, size_t depth) {
     // An error for a value that is too large needs no more than the limit.
-    if (value.tag() == Tag::kString && text.size() + value.text().size() > most_bytes_)
+    const uint64_t end = text.size() + LeastBytesOf(value);
+    if (end > most_bytes_) {
+      if (measures()) request_.call().Charge(price::Walks(most_bytes_ / 2));
       return Refuse();
+    }
+    // A text that doubles near the limit would need three times as much.
+    if (end > std::max<uint64_t>(text.capacity(), most_bytes_ / 4))
+      text.reserve(most_bytes_ + most_bytes_ / 8);
     Printer(value, layout_, depth).PrintUpTo(most_bytes_, text);
     return text.size() <= most_bytes_ || Refuse();
   }
@@ -49,8 +55,17 @@ class ReplyText {
   }
 
   std::string text;
+  uint64_t document_bytes = 0;  // of the document that the next values belong to
 
  private:
+  // Only a large document is worth a second walk. A refusal without printing has another price.
+  [[nodiscard]] bool measures() const {
+    return document_bytes > most_bytes_ / 8 && request_.call().feature_level() >= kJsonScratchLevel;
+  }
+  [[nodiscard]] uint64_t LeastBytesOf(Node value) const {
+    if (measures()) return ExtentOf(value).text_bytes;
+    return value.tag() == Tag::kString ? value.text().size() : 0;
+  }
   bool Refuse() {
     Call& call = request_.call();
     if (call.ReserveScratch(most_bytes_ + 1))
@@ -117,6 +132,7 @@ void JsonGet(Call& call) {
     return;
   if (document == nullptr) return call.reply.Null();
   ReplyText out(request, layout);
+  out.document_bytes = document->text_bytes();
   if (path.is_root()) out.text.reserve(std::min(document->text_bytes() + 2, call.most_scratch()));
   if (texts.size() == 1 ? AddMatches(request, texts[0], path, !path.is_legacy, *document, out, 0)
                         : AddSeveral(request, texts, layout, *document, out))
@@ -135,7 +151,9 @@ void JsonMget(Call& call) {
     const Record* const record = call.Lookup(key);
     Matches matches;
     if (record != nullptr && record->type() == Document::kType) {
-      if (!request.Find(path, static_cast<const Document&>(*record->collection()), matches)) return;
+      const auto& document = static_cast<const Document&>(*record->collection());
+      out.document_bytes = document.text_bytes();
+      if (!request.Find(path, document, matches)) return;
       if (!path.is_legacy && !out.AddArray(matches, 0)) return;
       if (path.is_legacy && !matches.empty() && !out.Add(matches[0].node, 0)) return;
     }

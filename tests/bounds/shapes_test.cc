@@ -143,6 +143,21 @@ TEST_P(DrawnShapes, Paths) {
   }
 }
 
+// The reply copies the text, so the peak is twice the limit.
+TEST_P(DrawnShapes, ReadsOfDocumentsAroundTheLimit) {
+  const size_t element = kShapeHeadroom >> (1 + rng_.Below(8));
+  const size_t bytes = kShapeHeadroom / 2 + rng_.Below(kShapeHeadroom);
+  store_.Write({"JSON.SET", "k", "$", R"({"a":[]})"});
+  for (size_t held = 0; held < bytes; held += element)
+    store_.Write({"JSON.ARRAPPEND", "k", "$.a", '"' + std::string(element, 'x') + '"'});
+  for (const std::string path : {"$", "$.a", "$.a[*]", "$..*"}) {
+    const MeasuredMachine::Outcome outcome = store_.Run({"JSON.GET", "k", path});
+    EXPECT_LE(outcome.peak_bytes, kShapeHeadroom / 4 * 10) << path << " of " << bytes;
+    const bool fits = bytes + element < kShapeHeadroom / (path == "$..*" ? 2 : 1) - 1000;
+    EXPECT_FALSE(fits && outcome.reply.starts_with('-')) << path << " of " << bytes;
+  }
+}
+
 TEST_P(DrawnShapes, QueriesAndExpressions) {
   store_.Write({"FT.CREATE", "i", "SCHEMA", "t", "TEXT", "c", "TAG", "n", "NUMERIC"});
   store_.Write({"EVAL",
