@@ -126,6 +126,7 @@ void Node::BeginTurn(Now time) {
   Tracking& tracking = parts_->notifications.tracking();
   parts_->room.BeginTurn(parts_->sessions.memory().bytes() + tracking.bytes());
   tracking.SetMostBytes(parts_->room.TrackingLimit());
+  parts_->sessions.FollowData();
   parts_->sessions.memory().SetProcessLimit(config().machine_memory);
   parts_->sessions.memory().SetLimit(parts_->room.clients_limit(), parts_->room.available(),
                                      parts_->relay_host.BytesInLinks());

@@ -7,6 +7,7 @@ that is too large loses no element. tests/bounds checks the same rules for each 
 import resource
 import sys
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from kvorum_cluster import Cluster, ReplyError
@@ -71,6 +72,17 @@ class SmallNodes(unittest.TestCase):
             for element in taken:
                 admin("RPUSH", "q", element)
             elements = elements[20:] + taken
+
+    def test_workers_that_drain_half_the_memory_at_once_get_their_jobs(self):
+        admin = self.start(3)
+        for number in self.leader, self.cluster.wait_for_follower():
+            workers = [self.connect(number) for _ in range(40)]
+            for worker in workers:
+                self.assertEqual(worker("RPUSH", "q", bytes(3 * MIB)), admin("LLEN", "q"))
+            for worker in workers:
+                worker.send(["LPOP", "q"])
+            with ThreadPoolExecutor(len(workers)) as pool:
+                self.assertEqual(set(pool.map(lambda worker: len(worker.read()), workers)), {3 * MIB})
 
 
 if __name__ == "__main__":

@@ -115,11 +115,13 @@ std::vector<Session*> ClientMemory::ChooseVictims(
   Session* reader = nullptr;  // of the largest reply
   size_t reply_bytes = 0;
   uint64_t exempt_bytes = 0;
+  uint64_t unused_bytes = 0;
   for (const auto& [id, session] : all) {
     Count(*session);
     if (session->no_evict) exempt_bytes += session->counted_bytes;
     if (session->no_evict || session->counted_bytes == 0) continue;
     exempt_bytes += accepted(*session);
+    unused_bytes += UnusedOutputBytes(*session);
     candidates.push_back(session.get());
     const size_t reply =
         std::min(session->largest_reply, session->output.size() - session->pushed_bytes) +
@@ -140,8 +142,10 @@ std::vector<Session*> ClientMemory::ChooseVictims(
   // Clients with NO-EVICT do not count. Otherwise one of them could get all others disconnected.
   tolerated_ = exempt_bytes + reply_bytes;
   uint64_t left = total_ - tolerated_;
+  // The buffer of a long reply reserves up to a third more than was freed for it.
+  const uint64_t most = limit_ + freed_ + std::min(unused_bytes, freed_ / 3);
   size_t victims = 0;
-  for (; left > limit_; ++victims) {
+  for (; left > most; ++victims) {
     left -= bytes_of(candidates[victims]);
     if (candidates[victims] == reader) tolerated_ = exempt_bytes;
   }

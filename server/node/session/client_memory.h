@@ -34,6 +34,9 @@ class ClientMemory {
     available_ = available;
     relayed_ = relayed;
   }
+  // The memory that the data has lately given up. A pop moves its bytes into a reply that cannot
+  // wait, so the clients may hold that much beyond the limit.
+  void SetFreed(uint64_t bytes) { freed_ = bytes; }
   // The largest reply that can be built now. A buffer that doubles briefly needs three times its
   // size.
   [[nodiscard]] size_t MostReplyBytes() const {
@@ -117,7 +120,9 @@ class ClientMemory {
 
   // The node must stop reading ahead, or its own queues would get clients evicted.
   [[nodiscard]] bool IsShort() const { return limit_ != 0 && total_ > limit_ / 2; }
-  [[nodiscard]] bool MayBeOverLimit() const { return limit_ != 0 && total_ > limit_ + tolerated_; }
+  [[nodiscard]] bool MayBeOverLimit() const {
+    return limit_ != 0 && total_ > limit_ + freed_ + tolerated_;
+  }
   // The clients to disconnect so that the rest fits: first those that have stopped reading, then
   // the largest. One reply that is being read may exceed the limit, so that any value can be
   // fetched.
@@ -147,6 +152,7 @@ class ClientMemory {
   uint64_t limit_ = 0;
   uint64_t available_ = UINT64_MAX;
   uint64_t relayed_ = 0;
+  uint64_t freed_ = 0;
   uint64_t total_ = 0;
   uint64_t kept_ = 0;
   uint64_t most_kept_ = kAllKeptBufferBytes;

@@ -265,7 +265,17 @@ void Sessions::Evict(Session& session) {
   KillAndFree(session);
 }
 
+// A limit that the operator has set holds exactly.
+void Sessions::FollowData() {
+  const size_t bytes = around_.machine().HeapBytes();
+  data_peak_.Age(around_.now().boot_us);
+  data_peak_.Note(bytes);
+  memory_.SetFreed(around_.config().maxmemory_clients ? 0 : data_peak_.bytes() - bytes);
+}
+
 void Sessions::Evict() {
+  FollowData();
+  if (!memory_.MayBeOverLimit()) return;
   for (Session* const session : memory_.ChooseVictims(all_, around_.now().boot_us)) Evict(*session);
   // One turn can evict many times the limit.
   if (evicted_bytes_ > memory_.bytes() / 2) ReleaseEvicted();

@@ -19,6 +19,7 @@
 #include "server/node/scheduling/scheduler.h"
 #include "server/node/session/client_memory.h"
 #include "server/node/session/park_timers.h"
+#include "server/node/session/recent_peak.h"
 #include "server/node/session/request_cost.h"
 #include "server/node/session/session.h"
 #include "server/node/session/statistics.h"
@@ -115,6 +116,8 @@ class Sessions : SchedulerFacts {
   void NoteUnread(const Session& session);
   // Other sessions get replies in the middle of this one's command.
   void NoteInterrupted(const Session& session) { interrupted_ = session.id; }
+  // Once a turn, for ClientMemory::SetFreed.
+  void FollowData();
   // Enforces maxmemory-clients.
   void EvictIfOverLimit() {
     if (memory_.MayBeOverLimit()) Evict();
@@ -157,6 +160,7 @@ class Sessions : SchedulerFacts {
   Micros park_timeout_ = 0;
   ParkTimers park_timers_;
   ClientMemory memory_;
+  RecentPeak data_peak_;
   uint64_t evicted_bytes_ = 0;  // since ReleaseEvicted
   ReplyObserver observer_;
   uint64_t replying_ = 0;  // the id of the last session that TakesReply has accepted
