@@ -33,7 +33,8 @@ struct EntryLimits {
   friend bool operator==(const EntryLimits&, const EntryLimits&) = default;
 };
 
-// A reply, and the temporary memory of a command, may have this size however full the node is.
+// A reply, and the temporary memory of a command, may have this size however full the node is,
+// unless that is more than half of its free memory.
 inline constexpr size_t kLeastAllowanceBytes = size_t{64} << 20;
 // This share of it may be owed to each client, however many there are.
 inline constexpr size_t kSmallReplyShare = 16;
@@ -55,7 +56,8 @@ struct Bounds {
   uint64_t charged = 0;                        // by Call::Charge
   std::vector<std::string> stopped_scripts{};  // they do not start again in this entry
   bool* reads_long = nullptr;  // not null: only this is wanted of a script (Machine::ReadsLong)
-  OwedReplies owed{limits.reply, least_allowance / kSmallReplyShare};
+  OwedReplies owed{};
+  uint64_t script_room = 0;  // what Lua has left for the reply to a script's call
   // These three are for a transaction (store/entry/exec_limits.h).
   bool has_refused = false;  // one of these limits, in the present step
   const absl::FunctionRef<bool()>* step_loses_keys = nullptr;  // only while a write runs

@@ -142,11 +142,14 @@ bool Call::RefuseForMemory() {
 }
 
 // A script gets the values into Lua's memory, and only its result is owed.
-bool Call::ReserveReply(uint64_t bytes, size_t values) {
+bool Call::ReserveReply(uint64_t bytes, size_t values, size_t parts) {
+  // A string's header, its place in a table and in Lua's set of strings. RESP3 has more tables.
+  const uint64_t lua_part_bytes = reply.protocol() == resp::Protocol::kResp3 ? 192 : 96;
   Bounds& bounds = context_.bounds;
   if (!bounds.owed.exists()) return true;
   bytes += values * kReplyValueBytes;
-  if (in_script() ? bytes > std::min(most_script_reply(), bounds.limits.lua_bytes)
+  const uint64_t in_lua = bytes + bytes / 4 + (values + parts) * lua_part_bytes;
+  if (in_script() ? bytes > most_script_reply() || in_lua > bounds.script_room
                   : !bounds.owed.Fits(bytes, values)) {
     Charge(price::Lookups(values));
     context_.stats.replies_too_large.Add();

@@ -248,8 +248,8 @@ class Call {
   [[nodiscard]] bool ReserveRebuild(const Record& record);
   // The reply will have so many values, of `bytes` together, which the command removes or
   // overwrites (store/command/owed_replies.h). Call it before the first part of the reply. It may
-  // be called within an Edit.
-  [[nodiscard]] bool ReserveReply(uint64_t bytes, size_t values = 1);
+  // be called within an Edit. `parts`: the scores, ids and fields that come with the values.
+  [[nodiscard]] bool ReserveReply(uint64_t bytes, size_t values = 1, size_t parts = 0);
   // A later step of the transaction may destroy what this write reads. It must then call
   // ReserveReply even if it removes nothing.
   [[nodiscard]] bool OwesReply() const {

@@ -5,6 +5,24 @@
 #include "store/command/opcode.h"
 
 namespace kvorum::store {
+namespace {
+
+void ShortenToCommon(std::optional<std::string_view>& prefix, std::string_view other) {
+  const std::string_view known = prefix.value_or(other);
+  prefix = std::string_view(other.begin(), std::ranges::mismatch(other, known).in1);
+}
+
+}  // namespace
+
+std::optional<std::string_view> PrefixOfPatterns(const CommandRow& row, Argv argv) {
+  std::optional<std::string_view> prefix;
+  if (row.name != "sort" && row.name != "sort_ro") return prefix;
+  for (const std::string_view word : argv.subspan(2)) {
+    if (const size_t star = word.find('*'); star != word.npos)
+      ShortenToCommon(prefix, word.substr(0, star));
+  }
+  return prefix;
+}
 
 bool DestroysUnnamedKeys(const CommandRow& row, Argv argv) {
   return row.opcode == Opcode::kFlushall || row.opcode == Opcode::kFlushdb ||
@@ -15,6 +33,7 @@ void SparedKeys::AddThoseReadBy(const CommandRow& row, Argv argv, uint8_t databa
   ForEachKeyUse(row, argv, [&](std::string_view key, KeyFlags flags) {
     if ((flags & kKeyAccess) != 0) keys_.emplace(database, key);
   });
+  if (const auto prefix = PrefixOfPatterns(row, argv)) ShortenToCommon(prefix_, *prefix);
 }
 
 bool SparedKeys::AreDestroyedBy(const CommandRow& row, Argv argv, uint8_t database) const {
@@ -26,7 +45,8 @@ bool SparedKeys::AreDestroyedBy(const CommandRow& row, Argv argv, uint8_t databa
   }
   bool destroys = false;
   ForEachKeyUse(row, argv, [&](std::string_view key, KeyFlags flags) {
-    destroys |= Destroys(flags) && keys_.contains({database, key});
+    destroys |= Destroys(flags) &&
+                (keys_.contains({database, key}) || (prefix_ && key.starts_with(*prefix_)));
   });
   return destroys;
 }

@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string_view>
 #include <utility>
@@ -37,24 +38,28 @@ class OwedReplies {
     const uint64_t allowed = std::max(small_, most_ - std::min(most_, of_earlier_));
     return allowed - std::min(allowed, of_command_);
   }
-  // A single value may exceed what is left, because no smaller request could fetch it.
+  // A single value may exceed what is left, because no smaller request could fetch it. The first
+  // reply that does so comes on top of the limit, and takes nothing from the later ones.
   [[nodiscard]] bool Fits(uint64_t bytes, size_t values) const {
-    return bytes <= left() || (values == 1 && of_earlier_ + of_command_ < most_);
+    return bytes <= left() || (values == 1 && !has_excess_);
   }
-  void Add(uint64_t bytes) { of_command_ += bytes; }
+  void Add(uint64_t bytes) {
+    if (bytes <= left() || std::exchange(has_excess_, true)) of_command_ += bytes;
+  }
   void EndCommand() {
     if (const uint64_t bytes = std::exchange(of_command_, 0); bytes > small_) of_earlier_ += bytes;
   }
 
   // The size of a script's result is known only after its writes. So a script cannot be refused for
-  // it, but the next one can: in the same transaction, or with the same id.
+  // it, but the next one can: with the same id, or after a second excess of its transaction.
   void AddResult(uint64_t script, uint64_t bytes) {
     Add(bytes);
     if (bytes > small_) large_scripts_.push_back(script);
   }
   [[nodiscard]] bool MayStart(uint64_t script) const {
+    const bool is_used_up = has_excess_ || of_earlier_ >= most_;
     return !exists() ||
-           (left() > 0 && (of_earlier_ < most_ || std::ranges::count(large_scripts_, script) == 0));
+           (left() > 0 && !(is_used_up && std::ranges::count(large_scripts_, script) > 0));
   }
 
  private:
@@ -62,6 +67,7 @@ class OwedReplies {
   uint64_t small_ = 0;
   uint64_t of_earlier_ = 0;  // commands of this entry
   uint64_t of_command_ = 0;
+  bool has_excess_ = false;
   std::vector<uint64_t> large_scripts_;
 };
 
@@ -73,16 +79,20 @@ class OwedReplies {
 // Whether a write may remove keys that it does not name.
 [[nodiscard]] bool DestroysUnnamedKeys(const CommandRow& row, Argv argv);
 
+// How all keys begin that a command reads through patterns, as SORT does. Nothing: it has none.
+[[nodiscard]] std::optional<std::string_view> PrefixOfPatterns(const CommandRow& row, Argv argv);
+
 // The keys that refused steps of a transaction were to read. Later steps must leave them alone.
 class SparedKeys {
  public:
   void AddThoseReadBy(const CommandRow& row, Argv argv, uint8_t database);
   [[nodiscard]] bool AreDestroyedBy(const CommandRow& row, Argv argv, uint8_t database) const;
-  [[nodiscard]] bool empty() const { return keys_.empty(); }
-  void clear() { keys_.clear(); }
+  [[nodiscard]] bool empty() const { return keys_.empty() && !prefix_; }
+  void clear() { *this = {}; }
 
  private:
   std::set<std::pair<uint8_t, std::string_view>> keys_;  // views into the entry
+  std::optional<std::string_view> prefix_;               // of more keys, in any database
 };
 
 inline constexpr std::string_view kErrOwedReply =

@@ -41,7 +41,7 @@ StepLimits::Destroyers StepLimits::FindDestroyers(size_t first) const {
     if (row == nullptr || row->route != Route::kWrite || !CheckArity(*row, argv.size())) continue;
     if (IsScript(*row) || DestroysUnnamedKeys(*row, argv)) found.of_any = number;
     ForEachKeyUse(*row, argv, [&](std::string_view key, KeyFlags flags) {
-      if (Destroys(flags)) found.by_key[{database, key}] = number;
+      if (Destroys(flags)) found.last = found.by_key[{database, key}] = number;
     });
   }
   return found;
@@ -49,7 +49,7 @@ StepLimits::Destroyers StepLimits::FindDestroyers(size_t first) const {
 
 bool StepLimits::LosesItsKeys(const InnerCalls::Inner& read, size_t number) {
   if (!destroyers_) destroyers_ = FindDestroyers(number + 1);
-  bool loses = false;
+  bool loses = destroyers_->last > number && PrefixOfPatterns(*read.row, read.argv).has_value();
   ForEachKeyUse(*read.row, read.argv, [&](std::string_view key, KeyFlags flags) {
     const auto last = destroyers_->by_key.find({read.database, key});
     const size_t of_key = last == destroyers_->by_key.end() ? 0 : last->second;

@@ -35,6 +35,7 @@ class StepLimits {
   struct Destroyers {
     absl::flat_hash_map<std::pair<uint8_t, std::string_view>, size_t> by_key;
     size_t of_any = 0;
+    size_t last = 0;  // of those in by_key
   };
 
   [[nodiscard]] Destroyers FindDestroyers(size_t first) const;

@@ -15,6 +15,7 @@
 #include "store/command/pubsub_replies.h"
 #include "store/keyspace/script_cache.h"
 #include "store/lua/lua_meter.h"
+#include "store/lua/lua_region.h"
 #include "store/lua/lua_replies.h"
 #include "store/lua/script_intent.h"
 #include "store/lua/server_calls.h"
@@ -218,6 +219,8 @@ void RunBounded(const CommandRow& row, Argv argv, resp::Reply& reply) {
   Bounds& bounds = run.call.bounds();
   const uint64_t most_bytes = run.call.most_script_reply();
   const uint64_t before = run.call.data_bytes();
+  const uint64_t lua_bytes = bounds.limits.lua_bytes;
+  bounds.script_room = lua_bytes - std::min<uint64_t>(lua_bytes, LuaRegion::Get().live_bytes());
   bounds.charged = 0;
   reply.Limit(most_bytes);
   run.call.RunInner({&row, argv, run.database, true}, ++run.calls, reply);

@@ -3,12 +3,14 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "base/check.h"
 #include "resp/format.h"
 #include "store/lua/lua_meter.h"
 #include "store/lua/lua_redis.h"
+#include "store/lua/lua_region.h"
 
 namespace kvorum::store {
 
@@ -127,13 +129,25 @@ constexpr size_t kMostResultValues = size_t{1} << 24;
 
 struct ResultWriter {
   resp::Reply& reply;
+  size_t most_values = kMostResultValues;
+  std::optional<uint64_t> most_bytes{};  // only the size is wanted, up to this one
   size_t values = 0;
+  uint64_t bytes = kReplyValueBytes;
 
+  [[nodiscard]] bool GoesOn() const {
+    return most_bytes ? values <= most_values && bytes <= *most_bytes : reply.wanted();
+  }
   // Counts the elements of a table. False: the result is too large.
   bool Add(size_t count) {
     values += count;
-    if (values > kMostResultValues) reply.Refuse();
-    return reply.wanted();
+    bytes += count * kReplyValueBytes;
+    if (values > most_values) reply.Refuse();
+    return GoesOn();
+  }
+  std::string_view Text(lua_State* lua, int at = -1) {
+    const std::string_view text = TextAt(lua, at);
+    bytes += text.size();
+    return text;
   }
 };
 
@@ -143,6 +157,7 @@ void WriteTop(lua_State* lua, ResultWriter& result);
 void ReplyWithPairs(lua_State* lua, ResultWriter& result, bool set) {
   size_t size = 0;
   for (lua_pushnil(lua); lua_next(lua, -2) != 0; lua_pop(lua, 1)) ++size;
+  if (!set) result.bytes += size * kReplyValueBytes;
   if (!result.Add(size)) return;
   set ? result.reply.Set(size) : result.reply.Map(size);
   lua_pushnil(lua);
@@ -156,13 +171,13 @@ void ReplyWithPairs(lua_State* lua, ResultWriter& result, bool set) {
 void ReplyWithTable(lua_State* lua, ResultWriter& result) {
   resp::Reply& reply = result.reply;
   if (PushRaw(lua, "err", LUA_TSTRING)) {
-    std::string_view text = TextAt(lua, -1);
+    std::string_view text = result.Text(lua);
     if (text.starts_with('-')) text.remove_prefix(1);
     reply.Error(text);
     return lua_pop(lua, 1);
   }
   if (PushRaw(lua, "ok", LUA_TSTRING)) {
-    reply.Simple(OneLine(TextAt(lua, -1)));
+    reply.Simple(OneLine(result.Text(lua)));
     return lua_pop(lua, 1);
   }
   if (PushRaw(lua, "double", LUA_TNUMBER)) {
@@ -178,7 +193,7 @@ void ReplyWithTable(lua_State* lua, ResultWriter& result) {
     return lua_pop(lua, 1);
   }
   if (PushRaw(lua, "big_number", LUA_TSTRING)) {
-    const std::string digits = OneLine(TextAt(lua, -1));
+    const std::string digits = OneLine(result.Text(lua));
     const bool resp3 = reply.protocol() == resp::Protocol::kResp3;
     resp3 ? reply.Raw("(" + digits + "\r\n") : reply.Bulk(digits);
     return lua_pop(lua, 1);
@@ -187,7 +202,7 @@ void ReplyWithTable(lua_State* lua, ResultWriter& result) {
     if (PushRaw(lua, "string", LUA_TSTRING)) {
       lua_insert(lua, -2);
       if (PushRaw(lua, "format", LUA_TSTRING)) {
-        reply.Verbatim((std::string(TextAt(lua, -1)) + "   ").substr(0, 3), TextAt(lua, -3));
+        reply.Verbatim((std::string(TextAt(lua, -1)) + "   ").substr(0, 3), result.Text(lua, -3));
         return lua_pop(lua, 3);
       }
       lua_pop(lua, 1);
@@ -223,7 +238,7 @@ void ReplyWithBoolean(bool value, resp::Reply& reply) {
 
 void WriteTop(lua_State* lua, ResultWriter& result) {
   resp::Reply& reply = result.reply;
-  if (!reply.wanted()) return lua_pop(lua, 1);
+  if (!result.GoesOn()) return lua_pop(lua, 1);
   // Each level of a nested table stands on Lua's stack, and takes some of this thread's, too.
   if (lua_gettop(lua) > kMostNested || lua_checkstack(lua, 4) == 0) {
     reply.Error("ERR reached lua stack limit");
@@ -231,7 +246,7 @@ void WriteTop(lua_State* lua, ResultWriter& result) {
   }
   switch (lua_type(lua, -1)) {
     case LUA_TSTRING:
-      reply.Bulk(TextAt(lua, -1));
+      reply.Bulk(result.Text(lua));
       break;
     case LUA_TNUMBER: {
       const lua_Number number = lua_tonumber(lua, -1);
@@ -255,20 +270,17 @@ void WriteTop(lua_State* lua, ResultWriter& result) {
 
 void PushReply(lua_State* lua, std::string_view reply) { ReplyReader(lua, reply).Push(); }
 
+// All replicas do this, so a result that repeats its tables must not take them long.
 uint64_t ReplyBytesOfTop(lua_State* lua, uint64_t most) {
-  if (lua_type(lua, -1) == LUA_TSTRING) return kReplyValueBytes + lua_objlen(lua, -1);
-  uint64_t bytes = kReplyValueBytes;
-  if (lua_type(lua, -1) != LUA_TTABLE) return bytes;
-  if (lua_gettop(lua) > kMostNested || lua_checkstack(lua, 4) == 0) return most + 1;
-  const int table = lua_gettop(lua);
-  for (lua_pushnil(lua); bytes <= most && lua_next(lua, table) != 0;) {
-    bytes += ReplyBytesOfTop(lua, most - bytes);
-    lua_pop(lua, 1);
-    if (lua_type(lua, -1) != LUA_TNUMBER)
-      bytes += ReplyBytesOfTop(lua, most - std::min(most, bytes));
-  }
-  lua_settop(lua, table);
-  return bytes;
+  constexpr size_t kRepeatedValues = size_t{1} << 18;
+  const size_t held_values = LuaRegion::Get().live_bytes() / kReplyValueBytes;
+  resp::Reply nothing = resp::Reply::Discard();
+  ResultWriter result{.reply = nothing,
+                      .most_values = std::min(kMostResultValues, held_values + kRepeatedValues),
+                      .most_bytes = most};
+  lua_pushvalue(lua, -1);
+  WriteTop(lua, result);
+  return result.GoesOn() ? result.bytes : kNoLimit;
 }
 
 void ReplyWithTop(lua_State* lua, resp::Reply& reply) {

@@ -17,7 +17,7 @@ namespace kvorum::store {
 void PushReply(lua_State* lua, std::string_view reply);
 
 // About the size of the reply for the value on top. That is no more than it takes in Lua's
-// memory, unless it repeats its parts. The count stops once it is above `most`.
+// memory, unless it repeats its parts. kNoLimit: it is above `most`, or repeats very many.
 [[nodiscard]] uint64_t ReplyBytesOfTop(lua_State* lua, uint64_t most);
 // Writes the value on top of the stack as a reply, and removes it.
 void ReplyWithTop(lua_State* lua, resp::Reply& reply);

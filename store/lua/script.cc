@@ -48,7 +48,7 @@ void SetGlobal(lua_State* lua, const char* name, Argv texts) {
 bool ReserveResult(lua_State* lua, const ScriptRun& run) {
   Call& call = run.call;
   Bounds& bounds = call.bounds();
-  if (!bounds.owed.exists() || !(run.has_written || call.is_inner())) return true;
+  if (!bounds.owed.exists() || !(run.has_written || call.OwesReply())) return true;
   const uint64_t most = run.has_written ? bounds.limits.lua_bytes : bounds.owed.left();
   const uint64_t bytes = ReplyBytesOfTop(lua, most);
   if (bytes <= most) {

@@ -346,6 +346,7 @@ bool ReserveEntries(Call& call, const ReadOptions& read) {
   if (!read.noack && !is_owed) return true;
   uint64_t bytes = 0;
   size_t entries = 0;
+  size_t fields = 0;
   for (size_t i = 0; i < read.streams; ++i) {
     Edited<StreamValue> edited;
     if (!call.Edit(read.Key(call.argv, i), edited) || !edited) return false;
@@ -354,7 +355,12 @@ bool ReserveEntries(Call& call, const ReadOptions& read) {
     size_t left = read.count;
     const auto add = [&](const std::optional<StreamValue::Entry>& entry) {
       bytes += kIdReplyBytes;
-      if (entry) ForEachField(*entry, [&](auto text) { bytes += kReplyValueBytes + text.size(); });
+      if (entry) {
+        ForEachField(*entry, [&](std::string_view text) {
+          bytes += kReplyValueBytes + text.size();
+          ++fields;
+        });
+      }
       ++entries;
       return --left > 0;
     };
@@ -373,7 +379,7 @@ bool ReserveEntries(Call& call, const ReadOptions& read) {
     for (const StreamValue::Entry& entry : EntriesBehind(stream, group.last_delivered, left))
       add(entry);
   }
-  return entries == 0 || call.ReserveReply(bytes, entries);
+  return entries == 0 || call.ReserveReply(bytes, entries, /*parts=*/entries + fields);
 }
 
 // All streams must have the group before any is read.

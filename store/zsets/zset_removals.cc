@@ -53,7 +53,7 @@ bool ReservePop(Call& call, const ZsetValue& zset, bool max, size_t count) {
   uint64_t bytes = count * kReplyScoreBytes;
   auto at = zset.At(max ? zset.size() - count : 0);
   for (size_t i = 0; i < count; ++i, at.Next()) bytes += ZsetValue::NameOf(*at).size();
-  return call.ReserveReply(bytes, count);
+  return call.ReserveReply(bytes, count, /*parts=*/count);
 }
 
 // Replies with the first elements, or with the last ones in reverse order, and removes them.

@@ -3,11 +3,13 @@
 // What a command removes reaches its client, or stays: for every row of the command table, alone,
 // in a script, and before a deletion in a transaction.
 #include <algorithm>
+#include <format>
 
 #include "store/command/families.h"
 #include "store/command/keys.h"
 #include "tests/bounds/bounded_pair.h"
 #include "tests/bounds/calls.h"
+#include "tests/bounds/measured_machine.h"
 
 namespace kvorum::store {
 namespace {
@@ -102,6 +104,37 @@ TEST_F(GeneratedRemovals, ReachTheClientOrStay) {
   EXPECT_TRUE(pair_.DigestsAgree());
   EXPECT_GT(refused_, 50);
   EXPECT_GT(spared_, 200);
+}
+
+// A value takes several times its size in Lua. The script leaves 10 MiB of that memory free.
+TEST(RemovalsInScripts, FitIntoLuaOrAreRefused) {
+  const std::pair<const char*, const char*> kinds[] = {
+      {"'RPUSH', 'k', i", "'LPOP', 'k', n"},
+      {"'SADD', 'k', 'm' .. i", "'SPOP', 'k', n"},
+      {"'ZADD', 'k', i + 0.5, i", "'ZPOPMIN', 'k', n"},
+      {"'XADD', 'k', i, 'a' .. i, 'b' .. i",
+       "'XREADGROUP', 'GROUP', 'g', 'c', 'COUNT', n, 'NOACK', 'STREAMS', 'k', '>'"}};
+  for (const auto& [add, remove] : kinds) {
+    for (const char* const protocol : {"2", "3"}) {
+      MeasuredMachine store;
+      store.Write({"EVAL", std::format("for i = 1, 400000 do redis.call({}) end", add), "0"});
+      store.Run({"XGROUP", "CREATE", "k", "g", "0"});
+      const std::string script = std::format(
+          "local n, held, block = ARGV[1], {{}}, string.rep('x', 65000) "
+          "for i = 1, 860 do held[i] = i .. block end "
+          "redis.setresp(ARGV[2]) return redis.pcall({}).err or 'done'",
+          remove);
+      int served = 0;
+      for (int count = 5000; count < 130'000; count += count / 2) {
+        const std::string reply =
+            store.Run({"EVAL", script, "0", std::to_string(count), protocol}).reply;
+        if (reply.contains("done")) served = count;
+        EXPECT_TRUE(reply.contains("done") || reply.contains("was not executed"))
+            << remove << " of " << count << " in RESP" << protocol << ": " << reply;
+      }
+      EXPECT_GE(served, 5000) << remove;
+    }
+  }
 }
 
 }  // namespace

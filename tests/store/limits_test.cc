@@ -114,6 +114,41 @@ TEST_F(OwingLimits, ATransferBetweenCountersStaysWhole) {
             "*5\r\n-ERR reply too large\r\n:-5\r\n:5\r\n" + kSpared + ":1\r\n");
 }
 
+TEST_F(OwingLimits, AValueBeyondTheLimitRefusesNoLaterStep) {
+  Apply({{"SET", "large", std::string(20'000, 'v')}, {"RPUSH", "small", "a"}}, std::nullopt);
+  const std::string reply = InExec({{"EVAL", "return redis.call('DECR', 'a')", "0"},
+                                    {"GETDEL", "large"},
+                                    {"EVAL", "return redis.call('INCR', 'b')", "0"},
+                                    {"LPOP", "small"}});
+  EXPECT_TRUE(reply.ends_with("vvv\r\n:1\r\n$1\r\na\r\n"));
+}
+
+TEST_F(OwingLimits, ARefusedSortSparesTheKeysOfItsPatterns) {
+  Apply({{"RPUSH", "ids", "1", "2"}, {"SET", "other", "v"}}, std::nullopt);
+  Apply({{"MSET", "o:1", std::string(4000, 'v'), "o:2", std::string(4000, 'v')}}, std::nullopt);
+  for (const char* const sort : {"SORT", "SORT_RO"}) {
+    Apply({{"SET", "other", "v"}}, std::nullopt);
+    const std::string reply =
+        InExec({{sort, "ids", "GET", "o:*"}, {"DEL", "o:2"}, {"DEL", "other"}});
+    EXPECT_TRUE(reply.ends_with(kSpared + ":1\r\n")) << sort << reply.substr(0, 200);
+  }
+}
+
+TEST_F(OwingLimits, OnlyWhatAScriptSendsCountsAsItsResult) {
+  const Words script{"EVAL", "local t = {1, 2} t.owner = t return t", "1", "q"};
+  EXPECT_EQ(InExec({script, {"DEL", "q"}}), "*2\r\n*2\r\n:1\r\n:2\r\n:1\r\n");
+}
+
+TEST_F(OwingLimits, AFullSmallNodeGivesHalfOfItsFreeMemoryToACommand) {
+  Apply({{"JSON.SET", "k", "$", '"' + std::string(4000, 'v') + '"'}}, std::nullopt);
+  for (const uint64_t free : {6000, 9000}) {
+    machine_.SetLocalLimits({.headroom = 0, .free = free});
+    EXPECT_EQ(Read({"JSON.GET", "k"}) == kOomHard, free == 6000);
+    const EntryLimits limits{.hard = 0, .lua_bytes = kLeastLuaBytes, .reply = free / 3};
+    EXPECT_EQ(InExec({{"JSON.GET", "k"}}, limits).ends_with(kOomHard), free == 6000);
+  }
+}
+
 TEST_F(OwingLimits, NoLaterStepDestroysWhatARefusedOneWasToRead) {
   const Words reads[] = {{"LRANGE", "q", "0", "-1"},
                          {"COPY", "q", "kept"},
