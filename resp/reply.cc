@@ -16,6 +16,16 @@ constexpr size_t kLeastLentBytes = size_t{32} << 10;
 // Enough for a number or an error, and not much more than the error that would replace it.
 constexpr size_t kShortPartBytes = 256;
 
+// A string that doubles just below the limit would need three times the limit.
+void Grow(std::string& out, size_t bytes, size_t end) {
+  const size_t needed = out.size() + bytes;
+  if (needed <= out.capacity()) return;
+  if (out.capacity() <= end / 8 * 3) return out.reserve(needed);
+  std::string larger;
+  larger.reserve(std::max(needed, end + 2 * kLongBulkBytes));
+  larger.append(out).swap(out);
+}
+
 std::string_view TooLarge(bool executed) {
   return executed ? "ERR reply too large; the command was executed" : kErrReplyTooLarge;
 }
@@ -107,7 +117,9 @@ void Reply::Bulk(std::string_view bytes) {
   if (bytes.size() >= kLongBulkBytes) {
     if (bytes.size() > next_value_room_) return Refuse();
     next_value_room_ = value_room_ -= std::min(value_room_, bytes.size());
-    out_->reserve(out_->size() + bytes.size() + kLongBulkBytes);
+    Grow(*out_, bytes.size() + kLongBulkBytes, end_);
+  } else if (out_->size() >= kLongBulkBytes) {
+    Grow(*out_, bytes.size() + kShortPartBytes, end_);
   }
   Header('$', static_cast<int64_t>(bytes.size()));
   out_->append(bytes);

@@ -18,15 +18,18 @@ struct Crowd {
 };
 
 // The first kind of document has many words, and the second is small.
-const Crowd kCrowds[] = {
-    {{"FT.AGGREGATE", "posts", "*", "LOAD", "1", "@body", "GROUPBY", "1", "@topic", "REDUCE",
-      "COUNT_DISTINCT", "1", "@body"}},
-    {{"FT.SEARCH", "posts", "*", "SORTBY", "body", "LIMIT", "700", "10", "NOCONTENT"}},
-    {{"FT.TAGVALS", "posts", "topic"}},
-    // Each needs more than a third of the limit.
-    {{"FT.AGGREGATE", "orders", "*", "GROUPBY", "1", "@state", "REDUCE", "SUM", "1", "@total"}, 8},
-    {{"FT.AGGREGATE", "orders", "*", "LOAD", "1", "@total", "LIMIT", "0", "10"}, 8},
-};
+std::vector<Crowd> Crowds() {
+  return {
+      {{"FT.AGGREGATE", "posts", "*", "LOAD", "1", "@body", "GROUPBY", "1", "@topic", "REDUCE",
+        "COUNT_DISTINCT", "1", "@body"}},
+      {{"FT.SEARCH", "posts", "*", "SORTBY", "body", "LIMIT", "700", "10", "NOCONTENT"}},
+      {{"FT.TAGVALS", "posts", "topic"}},
+      // Each needs more than a third of the limit.
+      {{"FT.AGGREGATE", "orders", "*", "GROUPBY", "1", "@state", "REDUCE", "SUM", "1", "@total"},
+       8},
+      {{"FT.AGGREGATE", "orders", "*", "LOAD", "1", "@total", "LIMIT", "0", "10"}, 8},
+  };
+}
 
 // These reply in one slice, from a cursor that has its memory already.
 constexpr std::string_view kKeepNothing[] = {"ft.cursor|read", "ft.cursor|del"};
@@ -72,7 +75,7 @@ class ConcurrentClients : public testing::Test {
 };
 
 TEST_F(ConcurrentClients, ShareOneLimitAndAreAllServed) {
-  for (const Crowd& crowd : kCrowds) {
+  for (const Crowd& crowd : Crowds()) {
     const std::string alone = store_.Run(crowd.command).reply;
     EXPECT_TRUE(alone.starts_with('*') || alone.starts_with('~')) << crowd.command[0] << alone;
     const AllocationPeak peak;
@@ -90,7 +93,7 @@ TEST(SlicedCommands, EachHasACrowd) {
       if (!row.Has(kFlagSliced) || row.opcode != kNoOpcode ||
           std::ranges::contains(kKeepNothing, row.name))
         continue;
-      EXPECT_TRUE(std::ranges::any_of(kCrowds, [&row](const Crowd& crowd) {
+      EXPECT_TRUE(std::ranges::any_of(Crowds(), [&row](const Crowd& crowd) {
         return StoreIndex().Find(crowd.command[0]) == &row;
       })) << row.name;
     }

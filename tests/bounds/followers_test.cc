@@ -36,19 +36,21 @@ std::string ScriptFor(int times, std::string_view body) {
 }
 
 constexpr int kDocuments = 100'000;
-const Storm kStorms[] = {
-    {"two keys in turn",
-     2,
-     {"EVAL", ScriptFor(1'000'000, "call('HINCRBY', key(i % 2), 'n', 1)"), "0"}},
-    {"ever new keys",
-     0,
-     {"EVAL", ScriptFor(kDocuments, "call('HSET', key(i), 'n', i) call('DEL', key(i))"), "0"}},
-    {"a script deletes all",
-     kDocuments,
-     {"EVAL", ScriptFor(kDocuments, "call('DEL', key(i))"), "0"}},
-    {"an index goes with its documents", kDocuments, {"FT.DROPINDEX", "dropped", "DD"}},
-    {"a flush", kDocuments, {"FLUSHALL"}},
-};
+std::vector<Storm> Storms() {
+  return {
+      {"two keys in turn",
+       2,
+       {"EVAL", ScriptFor(1'000'000, "call('HINCRBY', key(i % 2), 'n', 1)"), "0"}},
+      {"ever new keys",
+       0,
+       {"EVAL", ScriptFor(kDocuments, "call('HSET', key(i), 'n', i) call('DEL', key(i))"), "0"}},
+      {"a script deletes all",
+       kDocuments,
+       {"EVAL", ScriptFor(kDocuments, "call('DEL', key(i))"), "0"}},
+      {"an index goes with its documents", kDocuments, {"FT.DROPINDEX", "dropped", "DD"}},
+      {"a flush", kDocuments, {"FLUSHALL"}},
+  };
+}
 
 class ManyChanges : public testing::TestWithParam<std::tuple<size_t, uint8_t>> {
  protected:
@@ -68,7 +70,7 @@ class ManyChanges : public testing::TestWithParam<std::tuple<size_t, uint8_t>> {
 };
 
 TEST_P(ManyChanges, NeedNoMoreThanTheLimitsGrant) {
-  const Storm& storm = kStorms[std::get<0>(GetParam())];
+  const Storm storm = Storms()[std::get<0>(GetParam())];
   const uint8_t followers = std::get<1>(GetParam());
   store_.Write({"EVAL", ScriptFor(storm.documents, "call('HSET', key(i), 'n', i)"), "0"});
   if (storm.command[0] == "FT.DROPINDEX")
@@ -86,7 +88,7 @@ TEST_P(ManyChanges, NeedNoMoreThanTheLimitsGrant) {
 }
 
 INSTANTIATE_TEST_SUITE_P(AloneAndTogether, ManyChanges,
-                         testing::Combine(testing::Range<size_t>(0, std::size(kStorms)),
+                         testing::Combine(testing::Range<size_t>(0, Storms().size()),
                                           testing::Values(0, kIndex, kCapture, kNotifications,
                                                           kTracking, kReplica, kSnapshot,
                                                           kAllFollowers)));

@@ -106,6 +106,22 @@ TEST_F(GeneratedRemovals, ReachTheClientOrStay) {
   EXPECT_GT(spared_, 200);
 }
 
+// The buffer of a reply must not double at the limit.
+TEST(ReadsInScripts, NeedLessThanTwiceTheLimit) {
+  constexpr int64_t kLimit = MeasuredMachine::kHeadroom;
+  for (int bytes = 100; bytes < kLimit / 4; bytes += bytes / 2) {
+    MeasuredMachine store;
+    store.Write({"EVAL",
+                 std::format("local v = string.rep('x', {}) for i = 1, {} do "
+                             "redis.call('RPUSH', 'k', v) end",
+                             bytes, 2 * kLimit / bytes),
+                 "0"});
+    store.Settle();
+    const Words read{"EVAL", "return #redis.call('LRANGE', 'k', 0, -1)", "0"};
+    EXPECT_LE(store.Run(read).peak_bytes, 2 * kLimit + (2 << 20)) << "elements of " << bytes;
+  }
+}
+
 // A value takes several times its size in Lua. The script leaves 10 MiB of that memory free.
 TEST(RemovalsInScripts, FitIntoLuaOrAreRefused) {
   const std::pair<const char*, const char*> kinds[] = {
