@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/command/owed_replies.h"
 
+#include "resp/format.h"
 #include "store/command/keys.h"
 #include "store/command/opcode.h"
 
@@ -10,6 +11,11 @@ namespace {
 void ShortenToCommon(std::optional<std::string_view>& prefix, std::string_view other) {
   const std::string_view known = prefix.value_or(other);
   prefix = std::string_view(other.begin(), std::ranges::mismatch(other, known).in1);
+}
+
+bool OnlySetsTtl(const CommandRow& row, Argv argv) {
+  return row.name == "persist" || ((row.name == "expire" || row.name == "pexpire") &&
+                                   resp::ParseInteger(argv[2]).value_or(0) > 0);
 }
 
 }  // namespace
@@ -37,7 +43,7 @@ void SparedKeys::AddThoseReadBy(const CommandRow& row, Argv argv, uint8_t databa
 }
 
 bool SparedKeys::AreDestroyedBy(const CommandRow& row, Argv argv, uint8_t database) const {
-  if (row.route != Route::kWrite) return false;
+  if (row.route != Route::kWrite || OnlySetsTtl(row, argv)) return false;
   if (DestroysUnnamedKeys(row, argv)) {
     const auto first = keys_.lower_bound({database, {}});
     const bool is_in_database = first != keys_.end() && first->first == database;

@@ -54,8 +54,8 @@ class Limits : public testing::Test {
 };
 
 constexpr EntryLimits kOwing{.lua_bytes = kLeastLuaBytes, .reply = 5000};
-const std::string kNotExecuted = "-" + std::string(kErrOwedReply) + "\r\n";
-const std::string kSpared = "-" + std::string(kErrSparedKey) + "\r\n";
+std::string NotExecuted() { return "-" + std::string(kErrOwedReply) + "\r\n"; }
+std::string Spared() { return "-" + std::string(kErrSparedKey) + "\r\n"; }
 
 class OwingLimits : public Limits {
  protected:
@@ -89,7 +89,7 @@ TEST_F(OwingLimits, LargePopsOfOneEntryShareTheLimitAndSmallOnesAlwaysRun) {
                                      {"LPOP", "small"}},
                                     kOwing);
   EXPECT_EQ(ElementsIn(replies), 6U);
-  EXPECT_TRUE(replies.ends_with(kNotExecuted + "$1\r\na\r\n"));
+  EXPECT_TRUE(replies.ends_with(NotExecuted() + "$1\r\na\r\n"));
   EXPECT_EQ(Read({"LLEN", "q"}), ":15\r\n");
 }
 
@@ -111,7 +111,7 @@ TEST_F(OwingLimits, ATransferBetweenCountersStaysWhole) {
                     {"INCRBY", "b", "5"},
                     {"DEL", "q", "b"},
                     {"DEL", "a"}}),
-            "*5\r\n-ERR reply too large\r\n:-5\r\n:5\r\n" + kSpared + ":1\r\n");
+            "*5\r\n-ERR reply too large\r\n:-5\r\n:5\r\n" + Spared() + ":1\r\n");
 }
 
 TEST_F(OwingLimits, AValueBeyondTheLimitRefusesNoLaterStep) {
@@ -130,7 +130,7 @@ TEST_F(OwingLimits, ARefusedSortSparesTheKeysOfItsPatterns) {
     Apply({{"SET", "other", "v"}}, std::nullopt);
     const std::string reply =
         InExec({{sort, "ids", "GET", "o:*"}, {"DEL", "o:2"}, {"DEL", "other"}});
-    EXPECT_TRUE(reply.ends_with(kSpared + ":1\r\n")) << sort << reply.substr(0, 200);
+    EXPECT_TRUE(reply.ends_with(Spared() + ":1\r\n")) << sort << reply.substr(0, 200);
   }
 }
 
@@ -149,6 +149,11 @@ TEST_F(OwingLimits, AFullSmallNodeGivesHalfOfItsFreeMemoryToACommand) {
   }
 }
 
+TEST_F(OwingLimits, ASparedKeyCanStillGetAnotherTtl) {
+  EXPECT_EQ(InExec({{"LRANGE", "q", "0", "-1"}, {"EXPIRE", "q", "100"}, {"PERSIST", "q"}}),
+            "*3\r\n-ERR reply too large\r\n:1\r\n:1\r\n");
+}
+
 TEST_F(OwingLimits, NoLaterStepDestroysWhatARefusedOneWasToRead) {
   const Words reads[] = {{"LRANGE", "q", "0", "-1"},
                          {"COPY", "q", "kept"},
@@ -161,7 +166,7 @@ TEST_F(OwingLimits, NoLaterStepDestroysWhatARefusedOneWasToRead) {
   limits.hard = machine_.DataBytes() + 1000;
   for (const Words& read : reads) {
     for (const Words& removal : removals) {
-      EXPECT_TRUE(InExec({read, removal}, limits).ends_with(kSpared)) << read[0] << removal[0];
+      EXPECT_TRUE(InExec({read, removal}, limits).ends_with(Spared())) << read[0] << removal[0];
       ASSERT_EQ(Read({"LLEN", "q"}), ":20\r\n");
     }
   }
@@ -180,7 +185,7 @@ TEST_F(OwingLimits, TheResultOfAScriptThatHasWrittenIsDelivered) {
       "0"};
   const std::string replies = Apply({drain, drain, {"EVAL", "return 7", "0"}}, kOwing);
   EXPECT_EQ(ElementsIn(replies), 12U);
-  EXPECT_TRUE(replies.ends_with(kNotExecuted + ":7\r\n"));
+  EXPECT_TRUE(replies.ends_with(NotExecuted() + ":7\r\n"));
   EXPECT_EQ(Read({"LLEN", "q"}), ":8\r\n");
   EXPECT_EQ(Eval("redis.call('DEL', 'k') local t = {'x'} for i = 1, 99 do t = {t, t} end return t",
                  kOwing),
