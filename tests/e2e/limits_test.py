@@ -199,7 +199,8 @@ class Limits(unittest.TestCase):
             with cluster.client(4, proxy=True, timeout=60) as client:
                 reply = client.pipeline([("MULTI",), ("SET", tag + "w", 1), *[("GET", tag + "large")] * 2,
                                          ("EXEC",)])[-1]
-                self.assertTrue(reply == ["OK", value, value] or "reply too large" in str(reply)[:99])
+                self.assertEqual((len(reply), reply[0]), (3, "OK"))
+                self.assertTrue(all(one == value or str(one) == "ERR reply too large" for one in reply[1:]))
             self.assertIn(True, list(clients.map(fetch, [4, 5, 6] * 10, [[("GET", tag + "large")]] * 30)))
             for number in (leader, leader % 3 + 1, 4):
                 list(clients.map(fetch, [number] * 20, [[("GETEX", tag + "large", "PERSIST")] * 3] * 20))

@@ -119,7 +119,10 @@ resp::Reply* Replies::BeginReply(Session& session, const Request& request, Queue
   begin_ = buffer_->size();
   if (!wanted && !inspected) return nullptr;
   reply_ = resp::Reply(buffer_, request.protocol);
-  const size_t most = sessions_.memory().MostReplyBytes();
+  size_t most = sessions_.memory().MostReplyBytes();
+  // The replies that wait for another shard's link will each be copied into a frame.
+  if (session.source == Source::kRelayed)
+    most -= std::min<uint64_t>(most - kAlwaysFitsBytes, sessions_.memory().bytes() / 3);
   reply_.Limit(most);
   reply_.LimitValues(most, sessions_.memory().MostValueBytes(session));
   return &reply_;
