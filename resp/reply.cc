@@ -16,13 +16,14 @@ constexpr size_t kLeastLentBytes = size_t{32} << 10;
 // Enough for a number or an error, and not much more than the error that would replace it.
 constexpr size_t kShortPartBytes = 256;
 
-// A string that doubles just below the limit would need three times the limit.
+// A string that doubles just below the limit would need three times the limit. So its last step
+// goes to the limit, and one element beyond.
 void Grow(std::string& out, size_t bytes, size_t end) {
   const size_t needed = out.size() + bytes;
   if (needed <= out.capacity()) return;
   if (out.capacity() <= end / 8 * 3) return out.reserve(needed);
   std::string larger;
-  larger.reserve(std::max(needed, end + 2 * kLongBulkBytes));
+  larger.reserve(std::max(out.size(), end) + std::max(bytes, kLongBulkBytes));
   larger.append(out).swap(out);
 }
 
