@@ -61,7 +61,7 @@ struct Bounds {
   // These three are for a transaction (store/entry/exec_limits.h).
   bool has_refused = false;  // one of these limits, in the present step
   const absl::FunctionRef<bool()>* step_loses_keys = nullptr;  // only while a write runs
-  SparedKeys spared{};
+  const SparedKeys* spared = nullptr;                          // once a step was refused
 };
 
 }  // namespace kvorum::store

@@ -144,7 +144,7 @@ bool Call::RefuseForMemory() {
 // A script gets the values into Lua's memory, and only its result is owed.
 bool Call::ReserveReply(uint64_t bytes, size_t values, size_t parts) {
   // A string's header, its place in a table and in Lua's set of strings. RESP3 has more tables.
-  const uint64_t lua_part_bytes = reply.protocol() == resp::Protocol::kResp3 ? 192 : 96;
+  const uint64_t lua_part_bytes = reply.protocol() == resp::Protocol::kResp3 ? 192 : 72;
   Bounds& bounds = context_.bounds;
   if (!bounds.owed.exists()) return true;
   bytes += values * kReplyValueBytes;
@@ -222,8 +222,8 @@ void Call::RunInner(const InnerCalls::Inner& inner, uint64_t number, resp::Reply
   InnerCalls* const listener = context_.inner;
   const int64_t before = listener == nullptr ? 0 : listener->BeforeInner(inner);
   const size_t begin = reply_to.size();
-  if (const SparedKeys& spared = context_.bounds.spared;
-      !spared.empty() && spared.AreDestroyedBy(row, inner.argv, inner.database)) {
+  if (const SparedKeys* const spared = context_.bounds.spared;
+      spared != nullptr && spared->AreDestroyedBy(row, inner.argv, inner.database)) {
     reply_to.Error(kErrSparedKey);
   } else {
     RunCommand(context_, row, inner.argv, scene, reply_to);

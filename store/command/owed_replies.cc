@@ -47,7 +47,7 @@ bool SparedKeys::AreDestroyedBy(const CommandRow& row, Argv argv, uint8_t databa
   if (DestroysUnnamedKeys(row, argv)) {
     const auto first = keys_.lower_bound({database, {}});
     const bool is_in_database = first != keys_.end() && first->first == database;
-    return row.opcode == Opcode::kFlushdb ? is_in_database : !empty();
+    return row.opcode == Opcode::kFlushdb ? is_in_database || prefix_ : !keys_.empty() || prefix_;
   }
   bool destroys = false;
   ForEachKeyUse(row, argv, [&](std::string_view key, KeyFlags flags) {

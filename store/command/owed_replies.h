@@ -20,7 +20,7 @@
 
 namespace kvorum::store {
 
-// What each value counts beside its bytes, and what a score counts.
+// The overhead of each value in a reply, and the size of a score.
 inline constexpr uint64_t kReplyValueBytes = 16;
 inline constexpr uint64_t kReplyScoreBytes = 40;
 
@@ -87,8 +87,6 @@ class SparedKeys {
  public:
   void AddThoseReadBy(const CommandRow& row, Argv argv, uint8_t database);
   [[nodiscard]] bool AreDestroyedBy(const CommandRow& row, Argv argv, uint8_t database) const;
-  [[nodiscard]] bool empty() const { return keys_.empty() && !prefix_; }
-  void clear() { *this = {}; }
 
  private:
   std::set<std::pair<uint8_t, std::string_view>> keys_;  // views into the entry

@@ -28,7 +28,9 @@ void StepLimits::Run(const InnerCalls::Inner& step, size_t number) {
   } else if (ReserveReplyOf(step, number)) {
     exec_.RunInner(step, number, exec_.reply);
   }
-  if (bounds.has_refused) bounds.spared.AddThoseReadBy(row, step.argv, step.database);
+  if (!bounds.has_refused) return;
+  spared_.AddThoseReadBy(row, step.argv, step.database);
+  bounds.spared = &spared_;
 }
 
 StepLimits::Destroyers StepLimits::FindDestroyers(size_t first) const {

@@ -25,7 +25,7 @@ class StepLimits {
   StepLimits(Call& exec, Argv steps) : exec_(exec), steps_(steps) {}
   StepLimits(const StepLimits&) = delete;
   StepLimits& operator=(const StepLimits&) = delete;
-  ~StepLimits() { exec_.bounds().spared.clear(); }
+  ~StepLimits() { exec_.bounds().spared = nullptr; }
 
   // Runs or refuses steps[number].
   void Run(const InnerCalls::Inner& step, size_t number);
@@ -45,6 +45,7 @@ class StepLimits {
 
   Call& exec_;
   Argv steps_;
+  SparedKeys spared_;
   std::optional<Destroyers> destroyers_;
   uint64_t most_rehearsed_ = kNoLimit;  // bytes
 };

@@ -4,6 +4,7 @@
 // in a script, and before a deletion in a transaction.
 #include <algorithm>
 #include <format>
+#include <utility>
 
 #include "store/command/families.h"
 #include "store/command/keys.h"
@@ -53,9 +54,11 @@ class GeneratedRemovals : public testing::Test {
     if (has_changed) pair_.Reset(kind);
   }
 
-  void ExpectKeptOrDelivered(const CommandRow& row, const Words& words, const ValueKind& kind) {
+  // `request` is the call itself, or a script that makes it.
+  void ExpectKeptOrDelivered(const CommandRow& row, const Words& words, const ValueKind& kind,
+                             const Words& request) {
     const std::string key(kFirstKey);
-    const BoundedPair::Outcome outcome = pair_.RunInExec({words, {"DEL", key}, {"LAST-STEP"}});
+    const BoundedPair::Outcome outcome = pair_.RunInExec({request, {"DEL", key}, {"LAST-STEP"}});
     EXPECT_TRUE(outcome.replicas_agree) << "replicas differ, before DEL: " << Head(words, kind);
     const std::string_view first = std::string_view(outcome.reply).substr(4);
     const bool is_refused = first.starts_with(kTooLarge) || first.starts_with("-OOM");
@@ -78,7 +81,12 @@ class GeneratedRemovals : public testing::Test {
       eval.insert(eval.end(), words.begin(), words.end());
       if (!row.Has(kFlagNoScript)) ExpectNoLoss(eval, words, kind);
     }
-    ExpectKeptOrDelivered(row, words, kind);
+    ExpectKeptOrDelivered(row, words, kind, words);
+    if (row.Has(kFlagNoScript) || calls_ % 3 != 0) return;
+    Words eval{row.route == Route::kRead ? "EVAL_RO" : "EVAL", "return redis.pcall(unpack(ARGV))",
+               "1", std::string(kFirstKey)};
+    eval.insert(eval.end(), words.begin(), words.end());
+    ExpectKeptOrDelivered(row, words, kind, eval);
   }
 
   BoundedPair pair_;
@@ -133,7 +141,12 @@ TEST(RemovalsInScripts, FitIntoLuaOrAreRefused) {
   for (const auto& [add, remove] : kinds) {
     for (const char* const protocol : {"2", "3"}) {
       MeasuredMachine store;
-      store.Write({"EVAL", std::format("for i = 1, 400000 do redis.call({}) end", add), "0"});
+      auto fill = [&, added = 0](int count) mutable {
+        const int first = std::exchange(added, added + count) + 1;
+        store.Write(
+            {"EVAL", std::format("for i = {}, {} do redis.call({}) end", first, added, add), "0"});
+      };
+      fill(130'000);
       store.Run({"XGROUP", "CREATE", "k", "g", "0"});
       const std::string script = std::format(
           "local n, held, block = ARGV[1], {{}}, string.rep('x', 65000) "
@@ -141,14 +154,14 @@ TEST(RemovalsInScripts, FitIntoLuaOrAreRefused) {
           "redis.setresp(ARGV[2]) return redis.pcall({}).err or 'done'",
           remove);
       int served = 0;
-      for (int count = 5000; count < 130'000; count += count / 2) {
+      for (int count = 10'000; count < 130'000; count += count / 8) {
         const std::string reply =
             store.Run({"EVAL", script, "0", std::to_string(count), protocol}).reply;
-        if (reply.contains("done")) served = count;
+        if (reply.contains("done")) fill(served = count);
         EXPECT_TRUE(reply.contains("done") || reply.contains("was not executed"))
             << remove << " of " << count << " in RESP" << protocol << ": " << reply;
       }
-      EXPECT_GE(served, 5000) << remove;
+      EXPECT_GE(served, 10'000) << remove;
     }
   }
 }
