@@ -117,7 +117,7 @@ class DiskRoom {
   }
   // A large write waits for so much room. Repeat the call while it does.
   void Want(uint64_t large_write, Micros now);
-  // What a snapshot and a cut would free at most. 0: a write has waited for that in vain.
+  // The most bytes that a snapshot and a cut would free. 0: a write has waited for them in vain.
   [[nodiscard]] uint64_t CuttableBytes() const { return has_given_up_ ? 0 : cuttable_; }
   // A write waits for a cut that needs a snapshot.
   [[nodiscard]] bool wants_snapshot() const { return wants_snapshot_; }

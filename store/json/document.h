@@ -69,8 +69,8 @@ class Document final : public CollectionOf<Document> {
 
   // --- Changes. A `value` is packed, and no view into the document. The caller keeps the document
   // within kMaxDepth and kMaxTextBytes.
-  // What a packed value takes beyond its DataBytes, while and after it is stored. It is replicated
-  // behaviour.
+  // The bytes that a packed value takes beyond its DataBytes, while and after it is stored. They
+  // are replicated behaviour.
   [[nodiscard]] static uint64_t BytesToSpread(Node value);
   // Replaces the root. `extent` is that of the value.
   void Assign(std::string_view value, const Extent& extent);

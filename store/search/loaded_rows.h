@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What an aggregation has loaded of its matches, in the order of their keys. It must keep all of
+// The values of an aggregation's matches, in the order of their keys. It must keep all of
 // them until the scan ends, because a match may still leave. So each is one small block, with its
 // key and its values in the form of store/search/parts.h.
 #pragma once

@@ -17,7 +17,7 @@
 
 namespace kvorum::store::search {
 
-// It may outlive the engine.
+// The queries and cursors share these totals, which may outlive the engine.
 struct QueryMemory {
   size_t limit = SIZE_MAX / 4;
   size_t used = 0;

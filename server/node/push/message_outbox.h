@@ -75,7 +75,7 @@ class MessageOutbox {
     size_t bytes = 0;
     uint32_t queues = 0;  // that have it
   };
-  // What a header says about a receiver's oldest message.
+  // The fields of a header about a receiver's oldest message.
   struct Beginning {
     uint64_t first;
     std::optional<Micros> lost_at;
@@ -95,7 +95,7 @@ class MessageOutbox {
     NodeId last_tried{};              // as a third node
     // From before the loss of messages that have left the buffer, but that its open link still has.
     std::optional<Beginning> on_link_from{};
-    // It has answered through a third node since then, while that link delivered nothing.
+    // The node has answered through a third one since then, while that link delivered nothing.
     std::optional<Micros> answers_since{};
     size_t bytes_under_way = 0;
     Micros progress_at = 0;
