@@ -118,7 +118,11 @@ class DiskRoom {
   // A large write waits for so much room. Repeat the call while it does.
   void Want(uint64_t large_write, Micros now);
   // The most bytes that a snapshot and a cut would free. 0: a write has waited for them in vain.
-  [[nodiscard]] uint64_t CuttableBytes() const { return has_given_up_ ? 0 : cuttable_; }
+  // An entry that was being saved at the measurement is in no figure of the log, and may have been
+  // deducted twice.
+  [[nodiscard]] uint64_t CuttableBytes() const {
+    return has_given_up_ ? 0 : cuttable_ + 2 * unmeasured_;
+  }
   // A write waits for a cut that needs a snapshot.
   [[nodiscard]] bool wants_snapshot() const { return wants_snapshot_; }
   [[nodiscard]] bool Holds(uint64_t entry_bytes) const {

@@ -452,6 +452,20 @@ TEST(LargeValue, LeavesTheSpaceForTheNextSnapshot) {
   }
 }
 
+// Otherwise the leader would refuse the next one, although a cut gives that room back.
+TEST(LargeValue, LeavesTheRoomAfterACutUntilItIsMeasured) {
+  FillingShard shard({kAmpleDisk});
+  const replica::DiskRoom& disk = shard.MemberOf(shard.Leader()).disk_room();
+  const uint64_t entry_bytes = disk.EntryBytes();
+  const uint64_t after_cut = entry_bytes + disk.CuttableBytes();
+  shard.SlowDownDisk(shard.Leader());
+  shard.at(shard.Leader()).HoldJobs(true);
+  Rng rng(1);
+  ASSERT_EQ(shard.Ask(shard.Leader(), {"SET", "k", Noise(rng, kMinFree / 2)}), "+OK\r\n");
+  ASSERT_LT(disk.EntryBytes(), entry_bytes);
+  EXPECT_GE(disk.EntryBytes() + disk.CuttableBytes(), after_cut);
+}
+
 // The opposite rule: a write that fits is served. The data does not grow, and the small disks have
 // about four times as much.
 TEST(LargeValue, WaitsForACutOfTheLog) {
