@@ -20,7 +20,8 @@ class Linked(Cluster):
     """The nodes share their certificate and secret files, and have no TLS port."""
 
     def __init__(self, server, *options, certified=True, **more):
-        super().__init__(server, options=["--cluster-id", CLUSTER_ID, *options], **more)
+        # Some tests show that their load causes no election at this timeout.
+        super().__init__(server, options=["--cluster-id", CLUSTER_ID, "--election-timeout", 1000, *options], **more)
         self.secret, self.cas, *files = (Path(self.folder, name) for name in ("secret", "cas", "crt", "key"))
         self.secret.write_text(SECRET)
         self.own = Pair(*files)
