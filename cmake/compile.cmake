@@ -159,7 +159,6 @@ endfunction()
 function(kvorum_cpu_bound)
   set_tests_properties(${ARGN} PROPERTIES PROCESSORS 3 TIMEOUT 600)
   if(KVORUM_SANITIZE)
-    # CI runs them on idle CPU time.
     set_tests_properties(${ARGN} PROPERTIES TIMEOUT 2400)
   endif()
 endfunction()

@@ -75,6 +75,12 @@ class Ci(Repository):
             self.assertEqual(self.run_ci(*steps).returncode, 0)
             self.assertEqual(set(self.calls()), {"install-packages", *calls})
 
+    def test_no_test_runs_on_idle_time(self):
+        self.run_ci()
+        (self.scripts / "sanitize").write_text('#!/bin/sh\necho "$1" $(chrt -p $$ | grep -o IDLE) >>policies\n')
+        self.assertEqual(self.run_("scripts/ci").returncode, 0)
+        self.assertEqual((self.root / "policies").read_text(), "asan-build IDLE\nasan-units\n")
+
     def test_an_unknown_step_runs_nothing(self):
         done = self.run_ci("test", "chaos")
         self.assertEqual((done.returncode, self.calls()), (1, []))
@@ -90,7 +96,7 @@ class Qualify(Repository):
         super().setUp()
         self.commit(".gitignore", "/build\n/calls\n/ran\n/scripts\n")
         self.commit("CMakeLists.txt", "project(kvorum VERSION 9.9.9 LANGUAGES C)")
-        for name in "make", "build", "build-released", "build-optimized", "sanitize":
+        for name in "make", "build", "build-released", "build-optimized":
             self.stub(name)
 
     def qualify(self, *checks, cases=""):
@@ -107,7 +113,7 @@ class Qualify(Repository):
 
     def test_failed_and_skipped_checks_are_no_pass_and_run_again(self):
         code, ran, results = self.qualify(cases="tsan) exit 1;; compat) echo 'OK (skipped=2)';;")
-        self.assertEqual((code, len(ran), results), (1, 26, {"tsan": "FAILED", "compat": "skipped cases"}))
+        self.assertEqual((code, len(ran), results), (1, 27, {"tsan": "FAILED", "compat": "skipped cases"}))
         self.commit("fix")
         self.assertEqual(self.qualify(), (1, ["compat", "tsan"], {"tsan": "NO CAUSE"}))
         self.commit_page(with_cause)
