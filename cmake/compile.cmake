@@ -164,8 +164,8 @@ function(kvorum_cpu_bound)
 endfunction()
 
 # kvorum_seeded_test(<name> SEEDS <n> [LABELS ...] COMMAND ...): a test of the seeds 1 to n, as two
-# tests. <name> runs the first fifth, and <name>_rest, which is "extended", the others. The command has
-# the words FIRST and COUNT for the first seed and their number.
+# tests. <name> runs the first fifth, and <name>_rest the others, only in `make test-all`. The command
+# has the words FIRST and COUNT for the first seed and their number.
 function(kvorum_seeded_test name)
   cmake_parse_arguments(ARG "" "SEEDS" "LABELS;COMMAND" ${ARGN})
   math(EXPR fifth "(${ARG_SEEDS} + 4) / 5")
@@ -180,7 +180,7 @@ function(kvorum_seeded_test name)
     add_test(NAME ${test} COMMAND ${command})
   endforeach()
   set_property(TEST ${tests} PROPERTY LABELS ${ARG_LABELS})
-  set_property(TEST ${name}_rest APPEND PROPERTY LABELS extended)
+  set_property(TEST ${name}_rest APPEND PROPERTY LABELS extended more-seeds)
   kvorum_cpu_bound(${tests})
 endfunction()
 
