@@ -30,7 +30,7 @@ RUN if [ "$OPTIMIZED" = no ]; then \
       cmake --preset optimized \
       && cmake --build build/optimized -j "${JOBS:-$(scripts/jobs)}" --target kvorum-server kvorum-tool; \
     else scripts/build-optimized; fi \
- && install -D -s -t /out build/optimized/bin/kvorum-server build/optimized/bin/kvorum-tool
+ && cmake --install build/optimized --component programs --prefix /out --strip
 
 FROM debian:${DEBIAN}-slim
 # The libraries of both binaries, whose names contain their versions. Compose files for Redis and
@@ -52,7 +52,7 @@ RUN for name in kvorum redis valkey; do \
  && ln -s /usr/bin/redis-cli /usr/local/bin/valkey-cli \
  && install -d -o kvorum -g kvorum -m 1777 /data \
  && install -d -o kvorum -g kvorum /etc/kvorum
-COPY --from=build /out/kvorum-server /out/kvorum-tool /usr/local/bin/
+COPY --from=build /out /usr/local
 COPY deploy/docker/entrypoint.sh /usr/local/bin/docker-entrypoint.sh
 COPY deploy/docker/healthcheck.sh /usr/local/bin/docker-healthcheck.sh
 COPY --chown=kvorum:kvorum deploy/docker/kvorum.conf /etc/kvorum/kvorum.conf

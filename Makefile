@@ -153,7 +153,8 @@ bench-tls:      ##bench TLS costs, the cluster of `init --tls` behind HAProxy, a
 
 bench-page:     ##bench measure the tables of benchmark/README.md again; ARGS=--release: the headline and what has changed; needs root and make optimized
 	@scripts/install-packages build bench compat distance
-	@OPTIMIZED=no scripts/build release server && install -D -t build/ordinary build/release/bin/kvorum-server
+	@OPTIMIZED=no scripts/build release server
+	@cmake --install build/release --component programs --prefix build/ordinary >/dev/null
 	@OPTIMIZED=$(or $(OPTIMIZED),yes) benchmark/run page $(ARGS); result=$$?; scripts/copy-figures && exit $$result
 
 failover:       ##bench failover time, compared with etcd, Sentinel and Cluster: TRIALS=20

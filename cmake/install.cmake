@@ -9,7 +9,8 @@ add_custom_command(OUTPUT ${MANUAL_PAGES}
   COMMENT "Writing the manual pages" VERBATIM)
 add_custom_target(manual ALL DEPENDS ${MANUAL_PAGES})
 
-install(TARGETS kvorum-server kvorum-tool RUNTIME DESTINATION bin)
+# `--component programs` installs only these and their C++ runtime (runtime.cmake).
+install(TARGETS kvorum-server kvorum-tool RUNTIME DESTINATION bin COMPONENT programs)
 install(FILES ${MANUAL_DIR}/kvorum-server.1 ${MANUAL_DIR}/kvorum-tool.1 DESTINATION share/man/man1)
 install(FILES ${MANUAL_DIR}/kvorum.conf.5 DESTINATION share/man/man5)
 install(FILES deploy/kvorum-tool.bash DESTINATION share/bash-completion/completions RENAME kvorum-tool)

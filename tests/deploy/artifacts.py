@@ -48,10 +48,8 @@ def dockerfile(folder: Path, compiles: bool) -> list[object]:
     """The options of a build. Unless it `compiles`, the programs of build/distribution replace the build stage."""
     if compiles:
         return ["--file", SOURCE / "Dockerfile", SOURCE]
-    programs = folder / "programs/out"
-    programs.mkdir(parents=True, exist_ok=True)
-    for name in PROGRAMS:
-        run("strip", "-o", programs / name, SOURCE / "build/distribution/bin" / name)
+    run("cmake", "--install", SOURCE / "build/distribution", "--component", "programs", "--strip",
+        "--prefix", folder / "programs/out")
     text = (SOURCE / "Dockerfile").read_text()
     (folder / "Dockerfile").write_text(f"ARG DEBIAN={base_release(compiles)}" + text[text.rindex("\nFROM "):])
     return ["--build-context", f"build={folder}/programs", "--file", folder / "Dockerfile", SOURCE]

@@ -60,6 +60,7 @@ class Image(MachineCase):
         self.sh("""
             start -v $name:/data $image
             writes
+            has_own_runtime $(docker inspect --format '{{.State.Pid}}' $name) /usr/local
             start -v $name:/data $image
             soon prints kept cli get key
             prints OK cli config set maxclients 777

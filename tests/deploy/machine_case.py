@@ -16,6 +16,11 @@ soon() {
   local end=$((SECONDS + 240))
   until "$@" &>/dev/null; do ((SECONDS < end)) || { "$@"; return; }; sleep 1; done
 }
+# has_own_runtime PID PREFIX: the process maps the C++ runtime of that installation, and no other.
+has_own_runtime() {
+  diff <(grep -oE '/[^ ]*/lib(stdc\+\+|gcc_s).*' /proc/$1/maps | sort -u) \
+    <(printf '%s\n' $2/lib/kvorum/{libgcc_s.so.1,libstdc++.so.6})
+}
 trap 'echo "failed: $BASH_COMMAND"' ERR
 """
 

@@ -28,6 +28,7 @@ class Package(MachineCase):
         self.sh("""
             install_package new
             soon prints OK redis-cli set key kept
+            has_own_runtime $(systemctl show --property MainPID --value kvorum) /usr
             prints 'root kvorum 640' stat -c '%U %G %a' $conf
             prints OK redis-cli config set maxclients 777
             prints OK redis-cli config rewrite

@@ -26,7 +26,11 @@ SUBSTITUTES = {
 @unittest.skipUnless(os.geteuid() == 0, "needs root")
 class Entrypoint(unittest.TestCase):
     def setUp(self):
-        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="kvorum-test-")))
+        prefix = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="kvorum-test-")))
+        prefix.chmod(0o755)
+        shutil.copytree(SERVER.parent / "../lib/kvorum", prefix / "lib/kvorum")
+        self.folder = prefix / "bin"
+        self.folder.mkdir()
         self.folder.chmod(0o777)
         for name, script in SUBSTITUTES.items():
             self.write(name, f"#!/bin/sh\n{script}\n", 0o755)

@@ -68,9 +68,21 @@ class InstallTest(unittest.TestCase):
                     return False
             wait_until(answers, "a server that takes writes")
             self.assertTrue(os.path.exists(self.folder + "/var/lib/kvorum/identity"))
+            with open(f"/proc/{server.pid}/maps") as maps:
+                runtime = set(re.findall(r"/\S*/lib(?:stdc\+\+|gcc_s)\S*", maps.read()))
+            own = os.path.realpath(self.folder) + "/lib/kvorum/"
+            self.assertEqual(runtime, {own + "libstdc++.so.6", own + "libgcc_s.so.1"})
         finally:
             server.terminate()
             self.assertEqual(server.wait(10), 0)
+
+    def test_libraries_are_searched_only_in_its_own_folder(self):
+        self.install(self.folder)
+        own = ["$ORIGIN/../lib/kvorum"]
+        for path, expected in {"bin/kvorum-server": own, "bin/kvorum-tool": own,
+                               "lib/kvorum/libstdc++.so.6": [], "lib/kvorum/libgcc_s.so.1": []}.items():
+            headers = run("objdump", "-p", f"{self.folder}/{path}")
+            self.assertEqual(re.findall(r"^ +R(?:UN)?PATH +(.*)", headers, re.M), expected, path)
 
     def test_manual_pages_have_every_directive(self):
         self.install(self.folder)
