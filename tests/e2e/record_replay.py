@@ -32,6 +32,14 @@ def digest_of(client):
     return fields
 
 
+def next_digest(client):
+    """Appends entries until the node has computed another digest."""
+    before = digest_of(client)
+    while (digest := digest_of(client)) == before:
+        client("INCR", "entries")
+    return digest
+
+
 def write_logs(server, commit, folder):
     """The released server adds commands of every kind to its data. A digest covers only a part of the keys, so
     the data directory is copied into `folder` at several digests. Returns the digest for each copy's name."""
@@ -43,11 +51,8 @@ def write_logs(server, commit, folder):
             client.pipeline([argv for part in (0, 1) for argv in sample.commands(4, part)])
             while len(digests) < DIGESTS:
                 client.pipeline(REPLAYED)
-                before = digest_of(client)
-                while (digest := digest_of(client)) == before:
-                    client("INCR", "entries")
                 name = f"log-{len(digests)}"
-                digests[name] = digest
+                digests[name] = next_digest(client)
                 old.pause(1)
                 shutil.copytree(old.nodes[1].dir, Path(folder, name))
                 old.resume(1)
