@@ -7,6 +7,7 @@ from pathlib import Path
 # Each commit, and its newest feature level.
 COMMITS = {"a8aa135": 2, "8d9bd93": 8, "e50644e": 9, "e113c4f": 10, "8ebda99": 11, "c117069": 12, "0d336ee": 13}
 NEWEST = list(COMMITS)[-1]
+FIRST_WITH_MODULES = "0d336ee"
 
 
 def unpack(released, commit, name, folder):

@@ -34,6 +34,13 @@ def pack(path, folders):
             archive.add(folder, Path(folder).name, filter=anonymous)
 
 
+def as_text(reply):
+    """A reply as JSON can store it."""
+    if isinstance(reply, list):
+        return list(map(as_text, reply))
+    return reply.decode() if isinstance(reply, bytes) else reply
+
+
 def use_fixed_ports(cluster):
     """Data directories keep their members' addresses. These lie outside the range of free_port(), so that a
     node that starts from a fixture cannot dial a node of another test."""
