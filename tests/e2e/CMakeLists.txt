@@ -46,21 +46,20 @@ kvorum_e2e(install_test WITH ${PROJECT_BINARY_DIR} ${PROJECT_SOURCE_DIR})
 kvorum_program(kvorum-server-older SOURCES ${PROJECT_SOURCE_DIR}/server/main.cc LINK kvorum_server)
 target_compile_definitions(kvorum-server-older PRIVATE KVORUM_LEVEL_KNOWN=2)
 
-# Released programs come from `make released` (released_programs.py). Without them, the cases that
-# run one are skipped, and `make test-all` lists them.
+# The programs of the newest release come from `make released` (released_programs.py). Without
+# them, the cases that run one are skipped, and `make test-all` lists them.
 kvorum_e2e(sharded_upgrade_test upgrade_test WITH ${SERVER})
 kvorum_e2e(cluster_import_test hardening_test slot_migration_test WITH ${SERVER})
 kvorum_e2e(cluster_jobs_test restore_model_test tool_connections_test WITH ${SERVER})
 kvorum_e2e(mixed_expiry_test module_samples_test modules_test WITH ${SERVER})
 kvorum_e2e(search_samples_test search_shards_test search_test WITH ${SERVER})
 kvorum_e2e(mixed_startup_test rejoin_test released_data_test released_scripts_test WITH ${SERVER})
-set_tests_properties(cluster_jobs_test rejoin_test released_data_test sharded_upgrade_test
+set_tests_properties(cluster_jobs_test rejoin_test released_scripts_test sharded_upgrade_test upgrade_test
   PROPERTIES TIMEOUT 600)
-# With the programs of all releases, it grows with each of them.
-set_tests_properties(upgrade_test PROPERTIES TIMEOUT 1200)
+# It grows with each release.
+set_tests_properties(released_data_test PROPERTIES TIMEOUT 1200)
 # unittest also says "Ran 0 tests" when setUpClass fails, so only "OK" marks a skip.
-set_tests_properties(upgrade_test released_scripts_test PROPERTIES
-  SKIP_REGULAR_EXPRESSION "Ran 0 tests in [0-9.]+s\n\nOK")
+set_tests_properties(upgrade_test PROPERTIES SKIP_REGULAR_EXPRESSION "Ran 0 tests in [0-9.]+s\n\nOK")
 kvorum_e2e(container_backup_test harness_test interface_test WITH ${SERVER})
 kvorum_e2e(entrypoint_test haproxy_test large_replies_test migrate_command_test script_kill_test WITH ${SERVER})
 kvorum_e2e(capture_test conditional_exec_test thread_limit_test WITH ${SERVER})

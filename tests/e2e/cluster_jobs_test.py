@@ -12,6 +12,7 @@ from pathlib import Path
 
 from kvorum_cluster import LEVEL, Cluster, ReplyError, wait_until
 from kvorum_manual import DOCS, recipe
+from kvorum_releases import COMMITS, NEWEST
 from kvorum_site import Site
 from released_programs import released_program
 
@@ -190,19 +191,15 @@ class Jobs(unittest.TestCase):
 
     def test_a_reversible_upgrade(self):
         site = self.site
-        old = released_program("e50644e", "kvorum-server", site.folder)
+        old = released_program(NEWEST, "kvorum-server", site.folder)
         site.run(INIT + SECOND_SHARD)
-        site.run("sed -i 's/cluster-shard/cluster-group/; /proxy-role/d; /peer-tls/d' prod/*/kvorum.conf")
         site.start(*site.configs, server=old)
-        self.fill(level=9)
-        self.restart([1])
-        self.assertIn("nothing is held", self.job("upgrading.md", "Rolling upgrade", code=1))
-        self.restart([4])
+        self.fill(level=COMMITS[NEWEST])
         self.job("upgrading.md", "Rolling upgrade")
-        self.restart([2, 5], [3, 6])
-        wait_until(lambda: all(site.info(n)["upgrade_hold"] == 9 for n in site.running), "the hold is shared")
+        self.restart([1, 4], [2, 5], [3, 6])
+        wait_until(lambda: all(site.info(n)["upgrade_hold"] == COMMITS[NEWEST] for n in site.running), "the hold")
         self.restart([1, 4], server=old)
-        self.assertIn("upgrade it first", self.job("upgrading.md", "Finalize the upgrade", code=1))
+        self.assertIn("upgrade all nodes first", self.job("upgrading.md", "Finalize the upgrade", code=1))
         self.restart([1, 4])
         self.assertEqual(site.shards("upgrade_held"), [True, True])
         self.job("upgrading.md", "Finalize the upgrade")

@@ -1,15 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """conditional_exec_test.py <kvorum-server>
 
-EXEC with conditions at a leader, at a follower and for another shard, with ACLs, and beside a release.
+EXEC with conditions at a leader, at a follower and for another shard, and with ACLs.
 """
 import sys
-import tempfile
 import unittest
 
-from kvorum_cluster import Client, Cluster, ReplyError
+from kvorum_cluster import Cluster, ReplyError
 from kvorum_groups import Groups, key_in
-from released_programs import released_program
 
 SERVER = sys.argv.pop(1)
 NEAR, FAR = (f"{{{key_in(*slots)}}}" for slots in ((0, 8191), (8192, 16383)))
@@ -100,22 +98,6 @@ class ConditionalExec(unittest.TestCase):
             write = ("SET", f"{tag}open", 1)
             self.assertRegex(run(client, write, conditions=("XX", f"{tag}secret")), "^EXECABORT .*NOPERM")
             self.assertEqual(run(client, write, conditions=("NX", f"{tag}open")), ["OK"])
-
-
-class BesideARelease(unittest.TestCase):
-    def test_an_older_leader_never_gets_conditions_or_rules(self):
-        old = released_program("e113c4f", "kvorum-server", self.enterContext(tempfile.TemporaryDirectory()))
-        with Cluster(old) as cluster:
-            follower = min({1, 2, 3} - {cluster.wait_for_leader()})
-            cluster.terminate(follower)
-            cluster.server = SERVER
-            cluster.start(follower)
-            cluster.finish_starts()
-            with Client(cluster.nodes[follower].proxy_port) as client:
-                self.assertRegex(run(client, ("SET", "k", 1), conditions=("XX", "k")), "^EXECABORT .* level 11")
-                self.assertEqual(client("EXISTS", "k"), 0)
-                for command in (("XCAPTURE", "s"), ("XCAPTURES",)):
-                    self.assertRaisesRegex(ReplyError, "unknown command", client, *command)
 
 
 if __name__ == "__main__":

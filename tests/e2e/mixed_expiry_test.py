@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Nodes of this release and of 0.7.0 have different indexes of TTLs, and must expire keys in the same order.
-That order is part of each digest.
+"""Nodes of this build and of the newest release must expire keys in the same order. That order is part of
+each digest.
 
 Usage: mixed_expiry_test.py <kvorum-server> [unittest arguments]"""
 import os
@@ -12,6 +12,7 @@ from pathlib import Path
 from random import Random
 
 from kvorum_cluster import Writer, wait_until
+from kvorum_releases import COMMITS, NEWEST
 from released_programs import released_program
 from upgrade_test import Mixed
 
@@ -27,11 +28,11 @@ class WithLateClock(Mixed):
 
 class MixedExpiry(unittest.TestCase):
     def setUp(self):
-        old = released_program("c117069", "kvorum-server", self.enterContext(tempfile.TemporaryDirectory()))
+        old = released_program(NEWEST, "kvorum-server", self.enterContext(tempfile.TemporaryDirectory()))
         self.cluster = self.enterContext(WithLateClock(old))
         self.cluster.runs[1] = (NEW, ())
         self.cluster.start_all()
-        self.cluster.wait_for_level(12)
+        self.cluster.wait_for_level(COMMITS[NEWEST])
         self.random = Random(1)
 
     def send(self, commands):

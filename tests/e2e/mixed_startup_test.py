@@ -1,18 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
 """mixed_startup_test.py <kvorum-server>
 
-Bootstrap and join between a release and this build, in both directions, with fixed node ids and with
+Bootstrap and join between the newest release and this build, in both directions, with fixed node ids and with
 `node-id auto`.
 """
 import os
 import shutil
-import subprocess
 import sys
 import tempfile
 import unittest
 
-from kvorum_cluster import SECRET, Cluster, free_port, wait_until
-from kvorum_groups import Groups, fields_of
+from kvorum_cluster import SECRET, Cluster, wait_until
+from kvorum_groups import fields_of
 from kvorum_releases import COMMITS, NEWEST
 from released_programs import released_program
 
@@ -23,9 +22,8 @@ SEEDS = (1, 2, 3)
 class Nodes(Cluster):
     """The feature level is held, so that the release can still join."""
 
-    def __init__(self, commit, auto):
+    def __init__(self, auto):
         super().__init__(NEW, nodes=5, start=False)
-        self.level = COMMITS[commit]
         self.auto = auto
 
     def address(self, number):
@@ -34,7 +32,7 @@ class Nodes(Cluster):
     def arguments(self, number):
         node = self.nodes[number]
         words = ["--dir", node.dir, "--proxy-port", node.proxy_port, "--metrics-port", node.metrics_port,
-                 "--cluster-secret", SECRET, "--feature-level-max", self.level]
+                 "--cluster-secret", SECRET, "--feature-level-max", COMMITS[NEWEST]]
         if self.auto:
             words += ["--node-id", "auto", "--node-address", self.address(number)]
         else:
@@ -62,10 +60,8 @@ class Nodes(Cluster):
 class MixedStartup:
     """A subclass chooses the program of most nodes, and that of the others."""
 
-    commit = NEWEST
-
     def setUp(self):
-        old = released_program(self.commit, "kvorum-server", self.enterContext(tempfile.TemporaryDirectory()))
+        old = released_program(NEWEST, "kvorum-server", self.enterContext(tempfile.TemporaryDirectory()))
         self.most, self.other = (old, NEW) if self.mostly_old else (NEW, old)
 
     def bootstrap(self, nodes, other=None):
@@ -86,12 +82,12 @@ class MixedStartup:
     def test_bootstrap(self):
         for auto in (False, True):
             for other in (1, 3):
-                with self.subTest(auto=auto, other=other), Nodes(self.commit, auto) as nodes:
+                with self.subTest(auto=auto, other=other), Nodes(auto) as nodes:
                     self.bootstrap(nodes, other)
                     self.expect_one_cluster(nodes, SEEDS)
 
     def test_join_with_fixed_ids_through_both_ports_of_a_follower(self):
-        with Nodes(self.commit, auto=False) as nodes:
+        with Nodes(auto=False) as nodes:
             self.bootstrap(nodes)
             follower = nodes.nodes[nodes.wait_for_follower()]
             for number, port in ((4, follower.peer_port), (5, follower.port)):
@@ -99,7 +95,7 @@ class MixedStartup:
                 self.expect_one_cluster(nodes, range(1, number + 1))
 
     def test_join_and_replace_a_lost_directory_with_automatic_ids(self):
-        with Nodes(self.commit, auto=True) as nodes:
+        with Nodes(auto=True) as nodes:
             self.bootstrap(nodes)
             nodes.run(4, self.other)
             self.expect_one_cluster(nodes, (1, 2, 3, 4))
@@ -109,7 +105,7 @@ class MixedStartup:
             self.expect_one_cluster(nodes, (1, 3, 4, 5))
 
     def test_the_other_program_restarts_all_nodes_with_automatic_ids(self):
-        with Nodes(self.commit, auto=True) as nodes:
+        with Nodes(auto=True) as nodes:
             self.bootstrap(nodes)
             nodes.run(4, self.most)
             self.expect_one_cluster(nodes, (1, 2, 3, 4))
@@ -125,34 +121,6 @@ class NewAmongOld(MixedStartup, unittest.TestCase):
 
 class OldAmongNew(MixedStartup, unittest.TestCase):
     mostly_old = False
-
-
-class NewAmongRelease04(NewAmongOld):
-    commit = "e50644e"
-
-
-class Release04AmongNew(OldAmongNew):
-    commit = "e50644e"
-
-
-class RestoredByAnOlderRelease(unittest.TestCase):
-    def test_the_node_is_upgraded_although_its_join_leads_nowhere(self):
-        """Release 0.4.0 records no address for it, so the others cannot call it."""
-        folder = self.enterContext(tempfile.TemporaryDirectory())
-        server, tool = (released_program("e50644e", name, folder) for name in ("kvorum-server", "kvorum-tool"))
-        cluster = self.enterContext(Groups(server, size=1))
-        cluster.tell_leader(1, "SET", "key", "kept")
-        cluster.terminate(1)
-        source = shutil.move(cluster.nodes[1].dir, os.path.join(folder, "source"))
-        subprocess.run([tool, "restore", source, cluster.nodes[1].dir, "1"], check=True, capture_output=True)
-        cluster.start(1)
-        for _ in range(2):
-            cluster.join(cluster.leader_of(1))
-        cluster.terminate(1)
-        cluster.server = NEW
-        cluster.start(1, "--join", f"127.0.0.1:{free_port()}")
-        wait_until(lambda: cluster.page(1, "/readyz")[0] == 200, "the upgraded node is ready")
-        self.assertEqual(cluster.ask(1, "GET", "key", proxy=True), b"kept")
 
 
 if __name__ == "__main__":

@@ -13,6 +13,7 @@ from pathlib import Path
 
 from kvorum_cluster import LEVEL, Cluster, ReplyError, wait_until
 from kvorum_groups import Groups
+from kvorum_releases import COMMITS, NEWEST
 from released_programs import released_program
 from upgrade_test import Mixed
 
@@ -110,43 +111,26 @@ class NewCluster(ModulesTest):
 
 
 class Upgrade(ModulesTest):
-    def seen(self, client):
-        """What tells a client whether there are modules."""
-        def without_hint(reply):
-            return str(reply).split("(it needs")[0].strip() if isinstance(reply, ReplyError) else reply
-        replies = client.pipeline([
-            ("JSON.SET", "k", "$", 1), ("JSON.GET",), ("JSON.DEBUG", "X"), ("BF.EXISTS", "k", "x"), ("MULTI",),
-            ("BF.ADD", "k", "x"), ("EXEC",), ("EVAL", "return redis.pcall('JSON.GET', 'k')", 0), ("MODULE", "LIST"),
-            ("INFO", "modules"), ("COMMAND", "INFO", "json.set"), ("COMMAND", "COUNT"), ("ACL", "CAT"),
-            ("COMMAND", "LIST", "FILTERBY", "PATTERN", "*.*"), ("ACL", "SETUSER", "made", "+@all", "-@json"),
-            ("ACL", "LIST")])
-        return [*map(without_hint, replies), client("HELLO")[-1]]
-
-    def test_nothing_changes_until_the_setting_is_on(self):
+    def test_modules_are_turned_on_before_the_upgrade(self):
         folder = self.enterContext(tempfile.TemporaryDirectory())
         file = Path(folder, "users.acl")
         file.write_text("user app on >first ~* +@all -@json\n")
         options = ("--aclfile", str(file))
-        cluster = self.enterContext(Mixed(released_program("c117069", "kvorum-server", folder), *options))
+        old = released_program(NEWEST, "kvorum-server", folder)
+        cluster = self.enterContext(Mixed(old, *options, "--builtin-modules", "no"))
         cluster.start_all()
-        cluster.wait_for_level(12)
+        cluster.wait_for_level(COMMITS[NEWEST])
         self.connect(cluster)("ACL", "SETUSER", "app", "<first", ">second")
-        before = self.seen(self.connect(cluster))
-        for number in cluster.nodes:
-            cluster.run(number, SERVER, *options)
-            self.assertEqual(self.seen(self.connect(cluster, number)), before)
-            if number == 1:
-                self.refused("0.8.0|syntax", self.connect(cluster, 1), "CONFIG", "SET", "builtin-modules", "yes")
-        cluster.wait_for_level(LEVEL)
-        for number in cluster.nodes:
-            self.assertEqual(self.seen(self.connect(cluster, number)), before)
+        self.refused("^ERR unknown command", self.connect(cluster), "JSON.SET", "k", "$", 1)
 
         self.connect(cluster)("CONFIG", "SET", "builtin-modules", "yes")
+        self.fill(self.connect(cluster))
         for number in cluster.nodes:
-            self.assertEqual(self.connect(cluster, number)("JSON.SET", "k", "$", 1), "OK")
-            cluster.wait_for_log(number, "user app has no rules for @json")
             cluster.run(number, SERVER, *options)
-        cluster.finish_starts()
+            for other in cluster.nodes:
+                self.assertEqual(self.connect(cluster, other)("JSON.SET", "k", "$", 1), "OK")
+                self.check(self.connect(cluster, other))
+        cluster.wait_for_level(LEVEL)
         self.refused("^WRONGPASS", self.connect(cluster), "AUTH", "app", "first")
 
         file.write_text("user app on >second ~* +@all -@json -@bloom\n")

@@ -118,7 +118,7 @@ class Copies(Restores):
         cluster = self.begin()
         self.back_up(2)
         self.assertIn("none of its keys", self.tool("restore", self.backup, self.folder / "new", 9, "--members", 9,
-                                                    "--cluster-id", self.cluster_id, "--group", "0" * 16, code=1))
+                                                    "--cluster-id", self.cluster_id, "--shard", "0" * 16, code=1))
         self.restore(9)
         cluster.start(9)
         eventually(lambda: "is still running" in cluster.page(9, "/readyz")[1], "the original")
@@ -177,7 +177,7 @@ class LostShards(Restores):
         self.split()
         group = cluster.info(2)["group"]
         cluster.kill(2)
-        cluster.places[7] = lines(cluster.nodes[1], self.restore(7, "--group", group))
+        cluster.places[7] = lines(cluster.nodes[1], self.restore(7, "--shard", group))
         cluster.start(7)
         self.await_value(1, "a", b"old")
         cluster.start(2)
@@ -220,17 +220,8 @@ class LostShards(Restores):
         eventually(archived, "the restored shard's own history")
         self.assertNotIn("later", self.tool("log", archive, "--history", old))
 
-    def test_the_other_shard_runs_an_older_release(self):
-        self.rejoin_beside("8d9bd93")
-
-    def test_the_other_shard_runs_a_release_without_slot_migration(self):
-        self.rejoin_beside("e50644e")
-
     def test_the_other_shard_runs_the_newest_release(self):
-        self.rejoin_beside(NEWEST)
-
-    def rejoin_beside(self, commit):
-        cluster = self.begin(server=released_program(commit, "kvorum-server", self.folder))
+        cluster = self.begin(server=released_program(NEWEST, "kvorum-server", self.folder))
         self.back_up(2)
         cluster.kill(2)
         cluster.server = SERVER
@@ -253,10 +244,10 @@ class WholeClusters(Restores):
             writer = pool.submit(count_in_turns)
             try:
                 eventually(lambda: cluster.ask(1, "GET", "{b}n"), "the writer")
-                self.assertIn("all slots at one moment", self.back_up(2, "--all-groups"))
+                self.assertIn("all slots at one moment", self.back_up(2, "--all-shards"))
                 for left_by_killed_run in ".snap.partial", ".snap.partial.lock":
                     (self.backup / f"{0:016x}-{1:016x}{left_by_killed_run}").touch()
-                self.assertIn("all slots at one moment", self.back_up(2, "--all-groups"))
+                self.assertIn("all slots at one moment", self.back_up(2, "--all-shards"))
             finally:
                 ending.set()
             writer.result()

@@ -17,13 +17,13 @@ from pathlib import Path
 
 from kvorum_cluster import Node, ReplyError, wait_until
 from kvorum_groups import Groups
+from kvorum_releases import NEWEST
 from released_programs import released_program
 
 SERVER = os.path.abspath(sys.argv.pop(1))
 CREATE = ("FT.CREATE", "i", "PREFIX", 1, "d:", "SCHEMA", "t", "TEXT", "c", "TAG", "n", "NUMERIC",
           "v", "VECTOR", "FLAT", 6, "TYPE", "FLOAT32", "DIM", 2, "DISTANCE_METRIC", "L2")
 DOCUMENTS = 6000
-WITHOUT_SEARCH = "c117069"  # the last release that lacks it
 QUERIES = (
     ("FT.SEARCH", "i", "word @c:{c1}", "SORTBY", "n", "DESC", "LIMIT", 100, 20),
     ("FT.SEARCH", "alias", "*=>[KNN 30 @v $q]", "PARAMS", 2, "q", struct.pack("<2f", 7, 7), "SORTBY", "n",
@@ -56,14 +56,17 @@ class SearchInShards(unittest.TestCase):
         """One shard, whose replies are the expected ones."""
         cluster = self.enterContext(Groups(SERVER, size=1))
         cluster.leader_of(1)
-        with cluster.client(1, proxy=True, timeout=60) as client:
-            client(*CREATE)
-            client("FT.ALIASADD", "alias", "i")
-            client.pipeline([("HSET", f"d:{n}", "t", f"word w{n}", "c", f"c{n % 5}", "n", n % 100,
-                              "v", struct.pack("<2f", n % 17, n % 31)) for n in range(DOCUMENTS)])
+        cluster.ask(1, *CREATE)
+        self.fill(cluster)
         self.expected = self.replies(cluster, 1)
         self.assertEqual(self.expected[0][0], DOCUMENTS // 5)
         return cluster
+
+    def fill(self, cluster):
+        with cluster.client(1, proxy=True, timeout=60) as client:
+            client("FT.ALIASADD", "alias", "i")
+            client.pipeline([("HSET", f"d:{n}", "t", f"word w{n}", "c", f"c{n % 5}", "n", n % 100,
+                              "v", struct.pack("<2f", n % 17, n % 31)) for n in range(DOCUMENTS)])
 
     def replies(self, cluster, number, proxy=True):
         with cluster.client(number, proxy=proxy, timeout=60) as client:
@@ -180,34 +183,38 @@ class SearchInShards(unittest.TestCase):
             self.check_all_nodes(cluster)
             cluster.kill_all()
 
-    def test_a_shard_of_an_older_release_keeps_the_definitions_for_its_upgrade(self):
+    def test_shards_of_two_releases_search_together(self):
+        self.begin().kill_all()  # for the expected replies
         cluster = self.enterContext(Groups(SERVER, first=2, size=1, start=False))
         cluster.start(1)
-        cluster.server = released_program(WITHOUT_SEARCH, "kvorum-server", self.folder)
+        cluster.server = released_program(NEWEST, "kvorum-server", self.folder)
         cluster.start(2)
         cluster.settle(2)
-        eventually(lambda: cluster.ask(1, "HSET", "d:a", "n", 1, proxy=True), "a key")
         eventually(lambda: cluster.ask(1, *CREATE), "the index")
-        with self.assertRaisesRegex(ReplyError, "the one with slots 8192-16383 lacks it"):
-            cluster.ask(1, *QUERIES[0])
+        self.fill(cluster)
+        self.check_all_nodes(cluster)
         cluster.terminate(2)
         cluster.server = SERVER
         cluster.start(2)
-        eventually(lambda: cluster.ask(1, "CONFIG", "SET", "builtin-modules", "yes"), "the modules")
-        eventually(lambda: cluster.ask(2, "FT.SEARCH", "i", "*", "LIMIT", 0, 0) == [1], "the key")
+        cluster.settle(2)
+        self.check_all_nodes(cluster)
 
-    def test_a_shard_from_a_backup_of_an_older_release_searches(self):
-        old = released_program(WITHOUT_SEARCH, "kvorum-server", self.folder)
-        cluster = self.enterContext(Groups(old, first=2, size=1))
+    def test_a_shard_from_a_backup_without_modules_searches(self):
+        old = released_program(NEWEST, "kvorum-server", self.folder)
+        cluster = self.enterContext(Groups(old, first=2, size=1, start=False))
+        for number in 1, 2:
+            cluster.start(number, "--builtin-modules", "no")
         cluster.settle(2)
         for n in range(20):
             eventually(lambda n=n: cluster.ask(1, "HSET", f"d:{n}", "n", n, proxy=True), "a key")
+        self.assertRaisesRegex(ReplyError, "unknown command", cluster.ask, 2, "FT._LIST")
         tool("backup", f"127.0.0.1:{cluster.nodes[2].port}", self.backup)
+        eventually(lambda: cluster.ask(1, "CONFIG", "SET", "builtin-modules", "yes"), "the modules")
         cluster.server = SERVER
         for number in 1, 2:
             cluster.terminate(number)
             cluster.start(number)
-        eventually(lambda: cluster.ask(1, "CONFIG", "SET", "builtin-modules", "yes"), "the modules")
+        cluster.settle(2)
         cluster.ask(1, *CREATE)
         self.replace_second_shard(cluster, self.backup)
         for number in 1, 7:

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """sharded_upgrade_test.py <kvorum-server>
 
-A rolling upgrade of two shards of three nodes, from each release with shards. A command for another shard
+A rolling upgrade of two shards of three nodes, from the newest release. A command for another shard
 passes the client's node, a relay host and that shard's leader. Each of them runs each release in turn.
 """
 import itertools
@@ -14,7 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from kvorum_cluster import LEVEL, PATIENCE_S, ReplyError, wait_until
 from kvorum_groups import Groups, key_in
-from kvorum_releases import COMMITS
+from kvorum_releases import COMMITS, NEWEST
 from released_programs import released_program
 
 NEW = None
@@ -76,16 +76,12 @@ def push_until(cluster, ending):
                 raise
 
 
-class ShardedUpgrade:
-    """The tests for each release. A subclass names its commit."""
-
-    commit = None
-
+class ShardedUpgrade(unittest.TestCase):
     def setUp(self):
-        self.old = released_program(self.commit, "kvorum-server", self.enterContext(tempfile.TemporaryDirectory()))
+        self.old = released_program(NEWEST, "kvorum-server", self.enterContext(tempfile.TemporaryDirectory()))
         self.cluster = self.enterContext(MixedShards(self.old))
         self.cluster.settle(2)
-        self.cluster.wait_for_level(self.cluster.nodes, COMMITS[self.commit])
+        self.cluster.wait_for_level(self.cluster.nodes, COMMITS[NEWEST])
         self.serial = itertools.count()
         self.ending = threading.Event()
         self.load = self.enterContext(ThreadPoolExecutor()).submit(push_until, self.cluster, self.ending)
@@ -156,7 +152,7 @@ class ShardedUpgrade:
             self.cluster.upgrade(number)
             for shard in SHARDS:
                 upgraded = all(self.cluster.programs[member] == NEW for member in shard)
-                self.cluster.wait_for_level(shard, LEVEL if upgraded else COMMITS[self.commit])
+                self.cluster.wait_for_level(shard, LEVEL if upgraded else COMMITS[NEWEST])
             tested |= self.check_roles()
         self.assertEqual(tested, set(itertools.product((self.old, NEW), repeat=3)))
         self.check_load()
@@ -174,30 +170,6 @@ class ShardedUpgrade:
                 self.check_relay(number, learners, tag)
                 self.check_acl_change(number)
         self.check_load()
-
-
-class FromRelease03(ShardedUpgrade, unittest.TestCase):
-    commit = "8d9bd93"
-
-
-class FromRelease04(ShardedUpgrade, unittest.TestCase):
-    commit = "e50644e"
-
-
-class FromRelease05(ShardedUpgrade, unittest.TestCase):
-    commit = "e113c4f"
-
-
-class FromRelease06(ShardedUpgrade, unittest.TestCase):
-    commit = "8ebda99"
-
-
-class FromRelease07(ShardedUpgrade, unittest.TestCase):
-    commit = "c117069"
-
-
-class FromRelease08(ShardedUpgrade, unittest.TestCase):
-    commit = "0d336ee"
 
 
 if __name__ == "__main__":

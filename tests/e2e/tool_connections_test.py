@@ -17,6 +17,7 @@ from pathlib import Path
 
 from kvorum_cluster import LEVEL, free_port, wait_until
 from kvorum_groups import Groups
+from kvorum_releases import COMMITS, NEWEST
 from redis_server import Redis
 from released_programs import released_program
 
@@ -57,7 +58,7 @@ class ToolConnections(unittest.TestCase):
         return done.stdout + done.stderr
 
     def release_before(self):
-        return released_program("e113c4f", "kvorum-server", self.enterContext(tempfile.TemporaryDirectory()))
+        return released_program(NEWEST, "kvorum-server", self.enterContext(tempfile.TemporaryDirectory()))
 
     def listen(self, serve):
         return self.enterContext(contextlib.closing(Listener(serve))).port
@@ -68,7 +69,7 @@ class ToolConnections(unittest.TestCase):
         for number, port in itertools.zip_longest(cluster.nodes, announced):
             cluster.start(number, *(("--cluster-announce-port", str(port)) if port else ()))
         cluster.settle(1)
-        level = LEVEL if server == SERVER else 10
+        level = LEVEL if server == SERVER else COMMITS[NEWEST]
         wait_until(lambda: all(cluster.info(n)["feature_level"] == level for n in cluster.nodes), "the level")
         cluster.wait_for_health()
         return cluster
@@ -137,7 +138,7 @@ class ToolConnections(unittest.TestCase):
     def test_a_redis_with_the_same_password_gets_no_write(self):
         redis = self.enterContext(Redis())
         redis("CONFIG", "SET", "requirepass", "secret")
-        given = self.start([redis.port] * 3, server=self.release_before())
+        given = self.start([redis.port] * 3)
         self.assertIn("another node answers",
                       self.tool("restore", self.backup_of_one_key(), "--to", self.follower(given), code=1))
         self.assertEqual(redis("DBSIZE"), 0)

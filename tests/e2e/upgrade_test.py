@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """upgrade_test.py <kvorum-server>
 
-Each released server and the new one in one cluster of real processes, under load. The test upgrades
+The newest release and the new one in one cluster of real processes, under load. The test upgrades
 node by node, holds the feature level back with feature-level-max and releases it, goes back before
 the level rises, and is refused afterwards. In the end every acknowledged write must be there.
-The released servers come from `make released`.
+The released server comes from `make released`.
 """
 import os
 import re
@@ -15,11 +15,13 @@ import time
 import unittest
 
 from crash_test import DATA_LIMIT, TOO_LARGE, UNBOUNDED
-from kvorum_cluster import LEVEL, PATIENCE_S, RELEASE, SECRET, Cluster, Node, ReplyError, Writer, wait_until
-from kvorum_releases import COMMITS
+from kvorum_cluster import LEVEL, PATIENCE_S, RELEASE, SECRET, Cluster, Node, Writer, wait_until
+from kvorum_releases import COMMITS, NEWEST
 from released_programs import released_program
 
 NEW = None
+OLD_LEVEL = COMMITS[NEWEST]
+HOLD = ("--feature-level-max", str(OLD_LEVEL))
 
 # Commands whose results level 3 has corrected. Nodes of both releases must come to the same state.
 BIG = 2 ** 56
@@ -47,6 +49,14 @@ class Mixed(Cluster):
     def __init__(self, release, *more, nodes=3):
         super().__init__(release, nodes=nodes, start=False)
         self.runs = {n: (release, more) for n in self.nodes}
+        self.joined = set()
+
+    def arguments(self, number):
+        arguments = super().arguments(number)
+        if number in self.joined:
+            at = arguments.index("--cluster-nodes")
+            del arguments[at:at + 2]
+        return arguments
 
     def start(self, number, *more):
         self.server, options = self.runs[number]
@@ -64,6 +74,23 @@ class Mixed(Cluster):
         self.start(number)
         self.wait_for_leader()
         wait_until(lambda: self.catches_up(number), f"node {number} catches up")
+
+    def join(self, release, port, *more):
+        """Starts one more node, which joins through this port."""
+        number = max(self.nodes) + 1
+        node = self.nodes[number] = Node(number, self.folder)
+        self.joined.add(number)
+        self.runs[number] = (release, ("--raft-port", str(node.peer_port), "--join", f"127.0.0.1:{port}", *more))
+        self.start(number)
+
+    def elect(self, number):
+        def leads():
+            leader = self.wait_for_leader()
+            if leader != number:
+                with self.client(leader, timeout=PATIENCE_S) as client:
+                    client.pipeline([("RAFT", "TRANSFER", number)])
+            return leader == number
+        wait_until(leads, f"node {number} leads")
 
     def info(self, number):
         with self.client(number, timeout=5.0) as client:
@@ -84,16 +111,16 @@ class Mixed(Cluster):
         except OSError:
             return False
 
-    def all_encrypt(self, metric="kvorum_peer_encrypted"):
-        try:
-            pages = "".join(self.page(number)[1] for number in self.nodes)
-        except OSError:
-            return False
-        return len(re.findall(rf"^{metric}\S+ 1$", pages, re.M)) == 6
+    def wait_for_links(self):
+        """Waits until each node reports a link with TLS to each other one."""
+        def is_linked(number):
+            page = self.page(number)[1]
+            return all(f'kvorum_peer_{metric}{{peer="{peer}"}} 1\n' in page
+                       for peer in self.nodes.keys() - {number} for metric in ("connected", "tls"))
+        wait_until(lambda: all(map(is_linked, self.nodes)), "links with TLS between all nodes")
 
     def levels(self):
-        """The levels that nodes report. A release without levels reports none."""
-        return {n: self.info(n).get(b"feature_level", 1) for n in self.running()}
+        return {n: self.info(n)[b"feature_level"] for n in self.running()}
 
     def wait_for_level(self, level):
         def reached():
@@ -112,7 +139,7 @@ class Mixed(Cluster):
             time.sleep(0.1)
 
     def trimmed(self):
-        """What XTRIM MAXLEN ~ 0 removes of a stream with one entry, through each node. Before level 3: nothing."""
+        """What XTRIM MAXLEN ~ 0 removes of a stream with one entry, through each node."""
         answers = set()
         for number in self.running():
             with self.client(number, proxy=True) as client:
@@ -160,22 +187,13 @@ class Mixed(Cluster):
             return client.pipeline([("DUMP", key) for key in KEYS])
 
 
-class Upgrade:
-    """The tests for each release. A subclass names its commit."""
-
-    commit = None
-    leader_orders = range(3)
-    unbounded = ()  # the options with which the release accepts TOO_LARGE
-
+class Upgrade(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        folder = cls.enterClassContext(tempfile.TemporaryDirectory())
-        cls.old = released_program(cls.commit, "kvorum-server", folder)
-        cls.old_level = COMMITS[cls.commit]
-        cls.old_trimmed = {1 if cls.old_level >= 3 else 0}
+        cls.old = released_program(NEWEST, "kvorum-server", cls.enterClassContext(tempfile.TemporaryDirectory()))
 
     def test_rolling_upgrade_in_each_order(self):
-        for leader_at in self.leader_orders:
+        for leader_at in range(3):
             with self.subTest(leader_at=leader_at):
                 self.upgrade(leader_at)
 
@@ -187,16 +205,16 @@ class Upgrade:
             order = [number for number in cluster.nodes if number != leader]
             order.insert(leader_at, leader)
             for number in order:
-                self.assertEqual(cluster.trimmed(), self.old_trimmed)
+                self.assertEqual(cluster.trimmed(), {1})
                 cluster.runs_corrected()
                 cluster.runs_mixed_pipelines()
-                cluster.stays_at(self.old_level, 0.3)
+                cluster.stays_at(OLD_LEVEL, 0.3)
                 cluster.compares_digests()
                 cluster.run(number, NEW)
             cluster.wait_for_level(LEVEL)
             self.assertEqual(cluster.trimmed(), {1})
             cluster.runs_corrected()
-            wait_until(lambda: cluster.all_encrypt("kvorum_peer_tls"), "all links use TLS")
+            cluster.wait_for_links()
             # Once more, after a restart from the disks.
             for number in order:
                 cluster.run(number, NEW)
@@ -205,23 +223,22 @@ class Upgrade:
             writer.stop(at_least=101)
 
     def test_held_back_taken_back_and_let_go(self):
-        hold = ("--feature-level-max", str(self.old_level))
         with Mixed(self.old) as cluster:
             writer = cluster.start_under_load()
             for number in cluster.nodes:
-                cluster.run(number, NEW, *hold)
-            cluster.stays_at(self.old_level)
-            self.assertEqual(cluster.trimmed(), self.old_trimmed)
+                cluster.run(number, NEW, *HOLD)
+            cluster.stays_at(OLD_LEVEL)
+            self.assertEqual(cluster.trimmed(), {1})
             # The older release must read snapshots of the newer one.
             for number in cluster.nodes:
                 cluster.snapshot(number)
             for number in cluster.nodes:
                 cluster.run(number, self.old)
-            self.assertEqual(cluster.trimmed(), self.old_trimmed)
+            self.assertEqual(cluster.trimmed(), {1})
             for number in cluster.nodes:
-                cluster.run(number, NEW, *hold)
+                cluster.run(number, NEW, *HOLD)
             for number in cluster.nodes:
-                cluster.stays_at(self.old_level, 0.5)
+                cluster.stays_at(OLD_LEVEL, 0.5)
                 with cluster.client(number) as client:
                     self.assertEqual(client("CONFIG", "SET", "feature-level-max", 0), "OK")
             cluster.wait_for_level(LEVEL)
@@ -240,7 +257,7 @@ class Upgrade:
                 self.assertIn('"event":"feature-level"', file.read())
 
     def test_an_older_release_is_refused_behind_the_raise(self):
-        if self.old_level == LEVEL:
+        if OLD_LEVEL == LEVEL:
             self.skipTest("no feature level is newer than this release")
         with Mixed(NEW) as cluster:
             cluster.start_all()
@@ -274,42 +291,43 @@ class Upgrade:
         self.assertNotEqual(done.returncode, 0)
         return done.stdout + done.stderr
 
+    def test_a_new_node_links_with_nodes_that_prefer_tls(self):
+        """A node speaks only on the links that it has dialled, so a follower needs both directions."""
+        with Mixed(self.old) as cluster:
+            cluster.runs[2] = (NEW, ())
+            writer = cluster.start_under_load()
+            with cluster.client(1) as client:
+                self.assertEqual(client("CONFIG", "GET", "peer-tls"), [b"peer-tls", b"prefer"])
+            for restarted, release in (2, NEW), (1, self.old):
+                cluster.run(restarted, release)
+                cluster.wait_for_links()
+                for leader in 2, 1:
+                    cluster.elect(leader)
+                    cluster.runs_mixed_pipelines()
+                    cluster.compares_digests()
+            writer.stop(at_least=101)
+
     def test_a_newer_node_joins_an_older_cluster(self):
         self.joins(NEW, Mixed(self.old))
 
     def test_an_older_node_joins_a_newer_cluster_that_is_held_back(self):
-        self.joins(self.old, Mixed(NEW, "--feature-level-max", str(self.old_level)))
+        self.joins(self.old, Mixed(NEW, *HOLD))
 
     def joins(self, release, cluster):
+        """Through the leader's client port, and then through its peer port while clients need a password."""
         with cluster:
             cluster.start_all()
             member = cluster.nodes[cluster.wait_for_leader()]
-            cluster.nodes[4] = node = Node(4, cluster.folder)
-            cluster.runs[4] = (release, ())
-            os.makedirs(node.dir)
-            with open(node.log, "ab") as log:
-                node.process = subprocess.Popen(
-                    [release, "--node-id", "4", "--dir", node.dir, "--port", str(node.port), "--proxy-port",
-                     str(node.proxy_port), "--raft-port", str(node.peer_port), "--join",
-                     f"127.0.0.1:{member.port}", "--cluster-secret", SECRET], stdout=log, stderr=log)
-            wait_until(lambda: node.running and self.is_voter(cluster, 4), "node 4 becomes a voter")
-            self.assertEqual(cluster.info(4)[b"feature_level"], self.old_level)
-
-    def test_tls_can_be_required_only_without_older_nodes(self):
-        with Mixed(NEW) as cluster:
-            cluster.runs[3] = (self.old, ())
-            cluster.start_all()
-            cluster.wait_for_leader()
-            wait_until(lambda: all(line in cluster.page(1)[1] for line in (
-                'peer_connected{peer="3"} 1', 'peer_tls{peer="3"} 0', 'peer_tls{peer="2"} 1')), "both protocols")
-            require = ("CONFIG", "SET", "peer-tls", "require")
-            with cluster.client(1) as client:
-                self.assertRaisesRegex(ReplyError, "node 3 is connected without TLS", client, *require)
-                cluster.kill(3)
-                wait_until(lambda: client.pipeline([require]) == ["OK"], "TLS is required")
-            cluster.start(3)
-            wait_until(lambda: "peer protocol version 5" in cluster.log_tail(3), "the older node says why")
-            self.assertIn('peer_connected{peer="3"} 0', cluster.page(1)[1])
+            cluster.join(release, member.port)
+            wait_until(lambda: self.is_voter(cluster, 4), "node 4 becomes a voter")
+            self.assertEqual(cluster.info(4)[b"feature_level"], OLD_LEVEL)
+            cluster.wait_for_links()
+            with cluster.client(member.number) as client:
+                client("CONFIG", "SET", "requirepass", "secret")
+                cluster.join(release, member.peer_port, "--requirepass", "secret")
+                wait_until(lambda: [row[row.index(b"membership") + 1] for row in client("RAFT", "NODES")]
+                           == [b"voter"] * 5, "node 5 becomes a voter")
+            cluster.wait_for_links()
 
     def is_voter(self, cluster, number):
         try:
@@ -318,19 +336,18 @@ class Upgrade:
             return False
 
     def test_a_command_that_crashed_the_release_is_named_and_skipped(self):
-        hold = ("--feature-level-max", str(self.old_level))
-        with Mixed(self.old, *self.unbounded, nodes=1) as cluster:
+        with Mixed(self.old, *UNBOUNDED, nodes=1) as cluster:
             node = cluster.nodes[1]
             cluster.data_limit = DATA_LIMIT
             cluster.start(1)
-            cluster.wait_for_level(self.old_level)
+            cluster.wait_for_level(OLD_LEVEL)
             # A crash before that would count, and the third start would report a crash loop.
             wait_until(lambda: "applying" not in os.listdir(node.dir), "the end of the start")
             with cluster.client(cluster.wait_for_leader()) as client, self.assertRaises(OSError):
                 client("SET", "kept", "yes")
                 client(*TOO_LARGE)
             node.process.wait(PATIENCE_S)
-            cluster.runs[1] = (NEW, hold)
+            cluster.runs[1] = (NEW, HOLD)
             cluster.start(1)
             self.assertEqual(node.process.wait(PATIENCE_S), 4)
             position = re.search(r"while applying (\S+) \(setbit\)", cluster.log_tail(1))[1]
@@ -346,68 +363,6 @@ class Upgrade:
                 with cluster.client(cluster.wait_for_leader()) as client:
                     self.assertEqual(client.pipeline([("GET", "kept"), ("EXISTS", "huge")]), [b"yes", exists])
                 cluster.kill(1)
-
-
-class FromRelease02(Upgrade, unittest.TestCase):
-    """This release does not encrypt its links."""
-
-    commit = "a8aa135"
-
-    def test_the_secret_is_changed_during_the_upgrade(self):
-        """The level rises while node 3 knows only the old secret, which the others have second."""
-        new = "what-all-nodes-of-a-test-will-know"
-        both = ("--cluster-secret", new, SECRET)
-        with Mixed(self.old) as cluster:
-            writer = cluster.start_under_load()
-            cluster.run(1, self.old, *both)
-            cluster.run(2, NEW, *both)
-            cluster.run(3, NEW)
-            cluster.run(1, NEW, *both)
-            cluster.wait_for_level(LEVEL)
-            wait_until(cluster.all_encrypt, "all links are encrypted")
-            cluster.run(3, NEW, *both)
-            for number in cluster.nodes:
-                cluster.run(number, NEW, "--cluster-secret", new)
-            wait_until(cluster.all_encrypt, "all links are encrypted")
-            writer.stop()
-
-    def test_with_tls_cluster_a_node_refuses_the_older_release_at_once(self):
-        with Mixed(self.old) as cluster:
-            cluster.start_all()
-            cluster.wait_for_level(self.old_level)
-            cluster.terminate(3)
-            cluster.runs[3] = (NEW, ("--tls-cluster", "yes"))
-            cluster.start(3)
-            wait_until(lambda: "which does not encrypt" in cluster.log_tail(3), "it says why")
-
-
-class FromRelease03(Upgrade, unittest.TestCase):
-    commit = "8d9bd93"
-    leader_orders = (1,)  # the other orders differ too little to repeat them
-
-
-class FromRelease04(Upgrade, unittest.TestCase):
-    commit = "e50644e"
-    unbounded = UNBOUNDED
-
-
-class FromRelease05(Upgrade, unittest.TestCase):
-    commit = "e113c4f"
-    unbounded = UNBOUNDED
-
-
-class FromRelease06(Upgrade, unittest.TestCase):
-    commit = "8ebda99"
-    test_tls_can_be_required_only_without_older_nodes = None  # this release has TLS between nodes
-    unbounded = UNBOUNDED
-
-
-class FromRelease07(FromRelease06):
-    commit = "c117069"
-
-
-class FromRelease08(FromRelease06):
-    commit = "0d336ee"
 
 
 if __name__ == "__main__":
