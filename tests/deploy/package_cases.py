@@ -60,14 +60,15 @@ class Package(MachineCase):
             prints "$edited" md5sum $conf
             has_key""")
 
-    # The unit of that release overrides dir.
+    # The units of 0.5.0 and older override dir, and leave no note of it. Their nodes still lie in /var/lib/kvorum.
     def test_upgrade_keeps_an_edited_file_and_the_data(self) -> None:
-        self.sh("""
-            install_package 0.5.0
-            sed -i "s|^dir .*|dir $moved|" $conf
-            echo 'feature-level-max 10' >>$conf  # for the rollback
+        self.sh(f"""
+            install_package released
+            echo 'feature-level-max {COMMITS[NEWEST]}' >>$conf  # for the rollback
             systemctl restart kvorum
             soon prints OK redis-cli set key kept
+            sed -i "s|^dir .*|dir $moved|" $conf
+            rm /var/lib/kvorum/configured-dir
             edited=$(md5sum $conf)
             kvorum-tool backup 127.0.0.1:6379 /var/lib/kvorum/saved.snap
             dpkg-deb --extract $share/new.deb /var/lib/kvorum/new
@@ -86,7 +87,7 @@ class Package(MachineCase):
             systemctl start kvorum
             has_key
 
-            apt-get install -qy --allow-downgrades "$share/0.5.0.deb"
+            apt-get install -qy --allow-downgrades "$share/released.deb"
             prints "$edited" md5sum $conf
             has_key""")
 
