@@ -4,13 +4,31 @@
 
 # 12 works too, but its OpenSSL is slower at some handshakes.
 ARG DEBIAN=13
+# A stage or an image with g++ 16 and CMake 4.4 in PATH. It must have the Debian release above, because the
+# programs link its libraries.
+ARG TOOLCHAIN
 
-FROM debian:${DEBIAN}-slim AS build
+FROM mambaorg/micromamba:latest AS micromamba
+
+FROM debian:${DEBIAN}-slim AS conda-forge
+COPY --from=micromamba /bin/micromamba /usr/local/bin/
+COPY --from=micromamba /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 WORKDIR /src
-COPY scripts/install-packages scripts/lua-source scripts/
+COPY .python-version ./
+COPY scripts/install-toolchain scripts/jobs scripts/say.sh scripts/
+RUN scripts/install-toolchain && micromamba clean --all --yes --quiet
+ENV PATH=/src/build/toolchain/bin:$PATH
+
+# Buildah 1.28 would skip a stage that only the default of an ARG names.
+FROM ${TOOLCHAIN:-conda-forge} AS build
+ARG DEBIAN
+RUN . /etc/os-release && [ "$ID $VERSION_ID" = "debian $DEBIAN" ] \
+ || { echo "TOOLCHAIN is $PRETTY_NAME, but DEBIAN is $DEBIAN" >&2; exit 1; }
+WORKDIR /src
+COPY scripts/check-toolchain scripts/install-packages scripts/jobs scripts/lua-source scripts/say.sh scripts/
 RUN scripts/install-packages build optimized && rm -rf /var/lib/apt/lists/*
 COPY CMakeLists.txt CMakePresets.json ./
-COPY scripts/build-optimized scripts/jobs scripts/say.sh scripts/
+COPY scripts/build-optimized scripts/
 COPY cmake cmake
 COPY base base
 COPY resp resp

@@ -2,9 +2,10 @@
 # Every target installs its missing Debian or Ubuntu packages (with sudo when not root) and prints what
 # it does. The logic is in scripts/.
 .DEFAULT_GOAL := help
-.PHONY: help help-tests help-bench build optimized install package docs cluster cluster-stop check precheck test test-all released ci qualify format lint asan asan-all tsan monitoring chaos-scenarios bench bench-check bench-turns bench-production bench-large bench-size bench-cache bench-full bench-soak bench-types bench-commands bench-members bench-groups bench-prices bench-frameworks bench-distance bench-neighbours bench-tls bench-page cross power-loss deploy-test failover compat redis-suite campaign mutants fuzz chaos clean
+.PHONY: help help-tests help-bench toolchain build optimized install package docs cluster cluster-stop check precheck test test-all released ci qualify format lint asan asan-all tsan monitoring chaos-scenarios bench bench-check bench-turns bench-production bench-large bench-size bench-cache bench-full bench-soak bench-types bench-commands bench-members bench-groups bench-prices bench-frameworks bench-distance bench-neighbours bench-tls bench-page cross power-loss deploy-test failover compat redis-suite campaign mutants fuzz chaos clean
 # These variables are for the scripts: sizes of campaign, mutants, fuzz and chaos.
 export SEEDS FIRST SCENARIOS COURSE CLIENTS STARTS SHORTCUTS COSTS NEIGHBOURS DISKS PODS SEARCH FUZZ CHAOS CHAOS_SEED
+export PATH := $(abspath build/toolchain/bin):$(PATH)
 .NOTPARALLEL:
 
 # Lists the targets whose comment begins with this mark.
@@ -18,6 +19,9 @@ help-tests:     ## list the longer tests: sanitizers, simulation, fuzzing, chaos
 
 help-bench:     ## list the benchmarks
 	@$(call list,bench)
+
+toolchain:      ## get g++ 16, CMake 4.4 and Python with micromamba, in build/toolchain
+	@scripts/install-toolchain
 
 build:          ## build the server, kvorum-tool and the tests in build/release/bin/
 	@scripts/build release
@@ -193,7 +197,7 @@ mutants:        ##tests mutation testing: the tests must find each bug in SEEDS=
 fuzz:           ##tests run libFuzzer on all parsers of untrusted input: FUZZ=1 scales the runs (10 million for RESP, 1 million for the others)
 	@scripts/fuzz $(or $(FUZZ),1)
 
-cross:          ##tests build for arm64, and test that build in an emulator beside the x86-64 one
+cross:          ##tests build for arm64, and test that build in an emulator beside the x86-64 one; needs micromamba
 	@scripts/cross
 
 power-loss:     ##tests cut the power of real nodes on ext4 and XFS: CUTS=5 for each test; needs root
@@ -210,5 +214,5 @@ chaos-scenarios: ##tests fault injection on real processes: the scripted scenari
 chaos:          ##tests random fault injection on real processes: CHAOS=120 seconds, CHAOS_SEED=n (default: from the date)
 	@scripts/chaos $(or $(CHAOS),120) $(CHAOS_SEED)
 
-clean:          ## remove build/; keeps the data of `make cluster`
-	rm -rf build
+clean:          ## empty build/; keeps build/toolchain and the data of `make cluster`
+	rm -rf $(filter-out build/toolchain,$(wildcard build/*))

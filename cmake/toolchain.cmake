@@ -1,20 +1,16 @@
-# The tests and benchmarks need the current tools. The two programs alone also build with those of
-# Debian 12, for `make cluster`, the package and the image (docs/decisions/0055).
-if(NOT KVORUM_TESTS AND NOT KVORUM_BENCHMARKS)
-  return()
-endif()
-
+# The oldest tools that can build Kvorum (docs/decisions/0055).
 function(kvorum_need_version tool found least)
   if(found VERSION_LESS least)
-    message(FATAL_ERROR "The tests and benchmarks need ${tool} ${least} or newer, but found ${found}. "
-      "CONTRIBUTING.md says where to get it. `make cluster` and `make install` work without it.")
+    message(FATAL_ERROR "Kvorum needs ${tool} ${least} or newer, but found ${found}. `make toolchain` gets "
+      "g++, CMake and Python: see CONTRIBUTING.md.")
   endif()
 endfunction()
 
-kvorum_need_version(CMake ${CMAKE_VERSION} 4.4)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   kvorum_need_version(clang ${CMAKE_CXX_COMPILER_VERSION} 22)
-elseif(NOT CMAKE_CROSSCOMPILING) # scripts/cross uses Debian's cross compiler.
+elseif(CMAKE_CROSSCOMPILING)
+  kvorum_need_version(g++ ${CMAKE_CXX_COMPILER_VERSION} 15) # scripts/cross has no newer one.
+else()
   kvorum_need_version(g++ ${CMAKE_CXX_COMPILER_VERSION} 16)
 endif()
 

@@ -2,6 +2,7 @@
 # For the other scripts: the repository's folder, and functions for output.
 ROOT="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)"
 cd "$ROOT"
+PATH="$ROOT/build/toolchain/bin:$PATH" # scripts/install-toolchain
 
 say() { printf '== %s\n' "$*"; }
 die() {
@@ -39,3 +40,14 @@ python_tools() {
   fi
   echo "$tools"
 }
+
+# conda_install <folder> <package>...: creates a new environment with these packages of conda-forge.
+conda_install() {
+  command -v micromamba >/dev/null || die "this needs micromamba in PATH. It is a single program:
+https://mamba.readthedocs.io/en/latest/installation/micromamba-installation.html"
+  micromamba create --yes --quiet --override-channels --channel conda-forge --prefix "$@"
+}
+
+# conda_compiler <folder> <package>: the same for a GCC. Its specs would make all programs search that folder
+# for libraries, also the installed ones.
+conda_compiler() { conda_install "$@" && rm "$1"/lib/gcc/*/*/specs; }

@@ -41,7 +41,7 @@ def chosen_tests(patterns: list[str]) -> Iterator[unittest.TestCase]:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--guest", action="store_true", help="use neither this machine's Docker nor its systemd")
-    parser.add_argument("--quick", action="store_true", help="use build/distribution, which has no profile")
+    parser.add_argument("--quick", action="store_true", help="use build/release, which has no profile")
     parser.add_argument("-k", action="append", default=[], help="only the tests with this text in their name")
     options = parser.parse_args()
     tests = list(chosen_tests(options.k))

@@ -20,7 +20,7 @@ def updates(error, failures):
         for name, body in mocks.items():
             Path(folder, name).write_text(f"#!/bin/sh\n{body}\n")
             Path(folder, name).chmod(0o700)
-        subprocess.run([SCRIPT, "build"], env={"PATH": f"{folder}:{os.environ['PATH']}"}, check=False,
+        subprocess.run([SCRIPT, "cli"], env={"PATH": f"{folder}:{os.environ['PATH']}"}, check=False,
                        capture_output=True)
         return calls.read_text().split().count("update")
 
@@ -39,9 +39,27 @@ class InstallPackages(unittest.TestCase):
                     Path(folder, name).symlink_to(shutil.which(name))
                 Path(folder, "uname").write_text(f"#!/bin/sh\necho {system}\n")
                 Path(folder, "uname").chmod(0o700)
-                done = subprocess.run([SCRIPT], env={"PATH": folder}, check=False, capture_output=True, text=True)
+                done = subprocess.run([SCRIPT, "cli"], env={"PATH": folder}, check=False, capture_output=True,
+                                      text=True)
                 self.assertEqual(done.returncode, code)
                 self.assertIn("docker build", done.stderr)
+
+    def test_make_cluster_stops_at_an_old_tool_before_it_installs_anything(self):
+        for tool, name in (("c++", "g++ 16"), ("cmake", "CMake 4.4")):
+            with self.subTest(tool), tempfile.TemporaryDirectory() as folder:
+                # A copy, because the scripts prefer the clone's build/toolchain.
+                scripts = shutil.copytree(SCRIPT.parent, Path(folder, "scripts"))
+                shutil.copy(SCRIPT.parents[1] / "Makefile", folder)
+                mocks = {"c++": "", "cmake": "", "dpkg-query": "", "apt-get": "touch called", "sudo": '"$@"'}
+                for program, body in (mocks | {tool: "exit 1"}).items():
+                    Path(scripts, program).write_text(f"#!/bin/sh\n{body}\n")
+                    Path(scripts, program).chmod(0o700)
+                done = subprocess.run(["make", "cluster"], cwd=folder, check=False, capture_output=True, text=True,
+                                      env={"PATH": f"{scripts}:{os.environ['PATH']}"})
+                self.assertNotEqual(done.returncode, 0)
+                self.assertIn(f"the build needs {name} or newer", done.stderr)
+                self.assertIn("\n    make toolchain\n", done.stderr)
+                self.assertFalse(Path(folder, "called").exists())
 
 
 if __name__ == "__main__":
