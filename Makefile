@@ -2,7 +2,7 @@
 # Every target installs its missing Debian or Ubuntu packages (with sudo when not root) and prints what
 # it does. The logic is in scripts/.
 .DEFAULT_GOAL := help
-.PHONY: help help-tests help-bench toolchain build optimized install package docs cluster cluster-stop check precheck test test-all released ci qualify format lint asan asan-all tsan monitoring chaos-scenarios bench bench-check bench-turns bench-production bench-large bench-size bench-cache bench-full bench-soak bench-types bench-commands bench-members bench-groups bench-prices bench-frameworks bench-distance bench-neighbours bench-tls bench-page cross power-loss deploy-test failover compat redis-suite campaign mutants fuzz chaos clean
+.PHONY: help help-tests help-bench toolchain build optimized install package docs cluster cluster-stop check precheck test test-all released ci qualify format lint asan asan-all tsan monitoring chaos-scenarios bench bench-check bench-turns bench-production bench-large bench-size bench-cache bench-full bench-soak bench-types bench-groups bench-prices bench-frameworks bench-distance bench-neighbours bench-tls bench-page cross power-loss deploy-test failover compat redis-suite campaign mutants fuzz chaos clean
 # These variables are for the scripts: sizes of campaign, mutants, fuzz and chaos.
 export SEEDS FIRST SCENARIOS COURSE CLIENTS STARTS SHORTCUTS COSTS NEIGHBOURS DISKS PODS SEARCH FUZZ CHAOS CHAOS_SEED
 export PATH := $(abspath build/toolchain/bin):$(PATH)
@@ -122,14 +122,6 @@ bench-soak:     ##bench the memory of a cache that ages for an hour: ARGS="--val
 bench-types:    ##bench memory and speed of each collection type, compared with Redis
 	@scripts/install-packages build bench
 	@benchmark/run by_type $(ARGS)
-
-bench-commands: ##bench each command family, small and large, against the newest Valkey: ARGS="--only sets"
-	@scripts/install-packages build bench
-	@benchmark/run by_command $(ARGS)
-
-bench-members:  ##bench growth from one node to five under write load: ARGS="--rate 5000"
-	@scripts/install-packages build bench
-	@benchmark/run members $(ARGS)
 
 bench-groups:   ##bench overhead of shards, the pause of a split, and slot migration beside Valkey
 	@scripts/install-packages build bench

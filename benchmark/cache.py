@@ -5,9 +5,6 @@
 By default, one node is compared with the newest Valkey and with a simulated policy, at equal numbers of keys.
 The first fifth of each trace is a warm-up.
 
-With --deployment, three nodes are restarted or replaced halfway through each trace. The misses of the second
-half are compared with those of an undisturbed cluster.
-
 --equal-rss compares with Valkey at equal resident memory, on synthetic requests.
 """
 import argparse
@@ -16,7 +13,6 @@ import functools
 import os
 import statistics
 import sys
-import tempfile
 from collections.abc import Callable, Iterable
 from pathlib import Path
 
@@ -26,7 +22,6 @@ import fast_clock
 import newer_servers
 from cache_models import Lru, S3Fifo, miss_rate
 from cache_replay import Outcome, maxmemory_for, replay
-from deployments import DEPLOYMENTS, GrowingCluster
 from peers import kvorum, redis
 from side_by_side import ROOT, commit
 
@@ -77,16 +72,6 @@ class Cache:
             self.replay(system.port, warm_up)
             return self.replay(system.port, counted)
 
-    def on_three_nodes(self, requests: list[int], deployment: str | None) -> Outcome:
-        half = len(requests) // 2
-        with (tempfile.TemporaryDirectory(dir=self.options.data) as folder,
-              GrowingCluster(self.options.bin / "kvorum-server", options=self.settings, folder=folder,
-                             patient=False) as cluster):
-            self.replay(cluster.leader_port(), requests[:half])
-            if deployment:
-                DEPLOYMENTS[deployment](cluster)
-            return self.replay(cluster.leader_port(), requests[half:])
-
 
 def compare_servers(servers: dict[str, Server], traces: Traces, policy: str, options: argparse.Namespace) -> None:
     caches = [Cache(server, policy, options) for server in servers.values()]
@@ -99,17 +84,6 @@ def compare_servers(servers: dict[str, Server], traces: Traces, policy: str, opt
         others.append(Outcome(miss_rate(model(ours.keys), *parts), ours.keys))
         print_row(f"`{name}`", cell(ours), *map(cell, others),
                   *(ratio(ours.miss_rate, other.miss_rate) for other in others))
-
-
-def compare_deployments(server: Server, traces: Traces, policy: str, options: argparse.Namespace) -> None:
-    cache = Cache(server, policy, options)
-    print_head(f"`{policy}`: misses (keys)", "undisturbed", *options.deployment,
-               *(f"{deployment} / undisturbed" for deployment in options.deployment))
-    for name, requests in traces.items():
-        control, *others = (mean(cache.on_three_nodes(requests, deployment) for _ in range(options.rounds))
-                            for deployment in (None, *options.deployment))
-        print_row(f"`{name}`", cell(control), *map(cell, others),
-                  *(ratio(other.miss_rate, control.miss_rate) for other in others))
 
 
 def read_traces(options: argparse.Namespace) -> Traces:
@@ -142,7 +116,6 @@ def parse_options() -> argparse.Namespace:
     add("--rate", type=float, default=20_000, help="most requests a second, or 0 for no limit (%(default)s)")
     add("--rounds", type=int, default=1, help="print the mean of so many runs")
     add("--without-valkey", action="store_true")
-    add("--deployment", nargs="+", choices=DEPLOYMENTS)
     add("--equal-rss", action="store_true")
     add("--keys", type=int, default=3_000_000, help="distinct keys, with --equal-rss (%(default)s)")
     add("--bin", type=Path, default=Path(ROOT, "build/release/bin"), help="folder of the programs")
@@ -166,7 +139,7 @@ def main() -> None:
         return
     traces = read_traces(options)
     servers = {"Kvorum": ours}
-    if not options.without_valkey and not options.deployment:
+    if not options.without_valkey:
         if not options.valkey:
             sys.exit("Pass --without-valkey, or --valkey with a build that can use libfaketime, like conda-forge's.")
         valkey = [options.valkey]
@@ -175,13 +148,9 @@ def main() -> None:
         with contextlib.closing(theirs()(options.data)) as system:
             fast_clock.check(system.port)
         servers[f"Valkey {newer_servers.version(valkey)}"] = theirs
-    print(f"Kvorum at commit {commit()}. The goal is at most {GOAL} times the misses of "
-          + ("an undisturbed cluster." if options.deployment else "S3-FIFO for `allkeys-lfu`."))
+    print(f"Kvorum at commit {commit()}. The goal is at most {GOAL} times the misses of S3-FIFO for `allkeys-lfu`.")
     for policy in options.policies:
-        if options.deployment:
-            compare_deployments(ours, traces, policy, options)
-        else:
-            compare_servers(servers, traces, policy, options)
+        compare_servers(servers, traces, policy, options)
 
 
 if __name__ == "__main__":

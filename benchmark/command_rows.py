@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What by_command.py measures: for each family its data, and the commands on that data."""
+"""A load for training.py: for each family of commands its data, and the commands on that data."""
 import random
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass

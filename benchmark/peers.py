@@ -14,7 +14,7 @@ from pathlib import Path
 from command_lines import ALWAYS, kvorum_command, redis_command
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "e2e"))
-from kvorum_cluster import Client, Cluster, Node, ReplyError, die_with_parent, free_port, wait_until  # noqa: E402, F401
+from kvorum_cluster import Client, ReplyError, die_with_parent, free_port, wait_until  # noqa: E402, F401
 from kvorum_slow import SlowDisk, throttled  # noqa: E402, F401
 from kvorum_tls import Authority  # noqa: E402
 
@@ -165,20 +165,10 @@ def kvorum(binary, nodes, *extra, tls=False, at_follower=False):
     return started(make)
 
 
-def join(system, binary, number):
-    """Starts a new node, which adds itself to the cluster of `system`."""
-    system.start(kvorum_command(binary, number, {}, "--join", f"127.0.0.1:{system.port}", "--port", free_port(),
-                                "--raft-port", free_port()))
-
-
 def raft_nodes(port):
     """The reply of RAFT NODES on that port: fields by id. The leader's is the most complete."""
     nodes = [dict(zip(node[::2], node[1::2])) for node in ask(port, "RAFT", "NODES") or []]
     return {node[b"id"]: node for node in nodes}
-
-
-def votes(port, number):
-    return raft_nodes(port).get(number, {}).get(b"membership") == b"voter"
 
 
 def roofline(binary):

@@ -17,7 +17,6 @@ import time
 from pathlib import Path
 
 import chart
-import etcd_writes
 import newer_servers
 import report
 from measure import in_rounds, LARGE_VALUE_BYTES, Measure, sampled_keys, shapes, VALUE_BYTES
@@ -51,7 +50,7 @@ def parse(argv):
 
 def choose(rows, arguments):
     names = [name for name in arguments.only.split(",") if name]
-    unknown = set(names) - {peer.name for peer in rows} - {"etcd"}
+    unknown = set(names) - {peer.name for peer in rows}
     if unknown:
         sys.exit(f"side_by_side: no such system: {', '.join(sorted(unknown))}; see --list")
     if names:
@@ -96,20 +95,6 @@ def about(arguments, newer):
             "The open loop does not have that fault."]
 
 
-def etcd_notes(arguments, figures):
-    if arguments.only and "etcd" not in arguments.only.split(","):
-        return []
-    if arguments.quick and not arguments.only:
-        return ["etcd is left out of --quick: its load generator runs for a minute."]
-    print("etcd, by its own load generator", file=sys.stderr)
-    writes = etcd_writes.writes_per_second(arguments.folder)
-    if writes is None:
-        return ["etcd is left out: it is not here, or its load generator said nothing."]
-    ours = figures.median("kvorum-3", "set-50", "per_s")
-    beside = f"; Kvorum's SET with 50 clients is {ours / writes:.1f} x that" if ours else ""
-    return [f"Three-node etcd writes {writes:,.0f} a second by `etcdctl check perf --load xl`{beside}."]
-
-
 def main():
     arguments = parse(sys.argv[1:])
     for tool in ("redis-server", "redis-benchmark"):
@@ -121,7 +106,7 @@ def main():
         newer, why_not = newer_servers.prepare(os.path.join(arguments.folder, newer_servers.SUITE))
     every = peers(arguments.bin, newer)
     if arguments.list:
-        print("\n".join(f"{peer.name:18} {peer.title}: {peer.promise}" for peer in every) + "\netcd")
+        print("\n".join(f"{peer.name:18} {peer.title}: {peer.promise}" for peer in every))
         return 0
     chosen, loads = choose(every, arguments), shapes(arguments.rate) + in_rounds()
     said = about(arguments, newer)
@@ -136,7 +121,7 @@ def main():
             one_run(peer, figures, measure, loads, arguments.folder)
             print(f"round {number + 1} of {arguments.rounds}: {peer.title}, {time.monotonic() - one_began:.1f} s",
                   file=sys.stderr, flush=True)
-    extra = [note for note in (busy, why_not) if note] + etcd_notes(arguments, figures)
+    extra = [note for note in (busy, why_not) if note]
     text = report.write(figures, chosen, loads, said, extra)
     with open(arguments.output, "w") as out:
         out.write(text)

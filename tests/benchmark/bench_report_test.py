@@ -93,7 +93,7 @@ class CommandLineTest(unittest.TestCase):
 
     def test_only(self):
         rows = peers("bin", {})
-        arguments = side_by_side.parse(["--only", "roofline,redis7-none,etcd"])
+        arguments = side_by_side.parse(["--only", "roofline,redis7-none"])
         self.assertEqual([peer.name for peer in side_by_side.choose(rows, arguments)], ["roofline", "redis7-none"])
         with self.assertRaises(SystemExit):
             side_by_side.choose(rows, side_by_side.parse(["--only", "memcached"]))

@@ -227,11 +227,6 @@ class ProgramsTest(unittest.TestCase):
         said = self.run_tiny("search.py", "--shards", "--vectors", "500", "--queries", "2", "--rounds", "1")
         self.assertIn("| the busiest of three |", said)
 
-    def test_members(self):
-        said = self.run_tiny("members.py", "--keys", "2000", "--rate", "200", "--seconds", "0.3")
-        self.assertIn("1000 keys looked for afterwards, 0 missing", said)
-        self.assertIn("| from three to five |", said)
-
 
 class CommandLineTest(unittest.TestCase):
     def run_plain(self, *argv):
