@@ -2,7 +2,7 @@
 # Every target installs its missing Debian or Ubuntu packages (with sudo when not root) and prints what
 # it does. The logic is in scripts/.
 .DEFAULT_GOAL := help
-.PHONY: help help-tests help-bench toolchain build optimized install package docs cluster cluster-stop check precheck test test-all released ci qualify format lint asan asan-all tsan monitoring chaos-scenarios bench bench-check bench-turns bench-production bench-large bench-size bench-cache bench-full bench-soak bench-types bench-groups bench-prices bench-frameworks bench-distance bench-neighbours bench-tls bench-page cross power-loss deploy-test failover compat redis-suite campaign mutants fuzz chaos clean
+.PHONY: help help-tests toolchain build optimized install package docs cluster cluster-stop check precheck test test-all released ci qualify format lint asan asan-all tsan monitoring chaos-scenarios bench bench-check bench-page cross power-loss deploy-test compat redis-suite campaign mutants fuzz chaos clean
 # These variables are for the scripts: sizes of campaign, mutants, fuzz and chaos.
 export SEEDS FIRST SCENARIOS COURSE CLIENTS STARTS SHORTCUTS COSTS NEIGHBOURS DISKS PODS SEARCH FUZZ CHAOS CHAOS_SEED
 export PATH := $(abspath build/toolchain/bin):$(PATH)
@@ -16,9 +16,6 @@ help:           ## show this list
 
 help-tests:     ## list the longer tests: sanitizers, simulation, fuzzing, chaos
 	@$(call list,tests)
-
-help-bench:     ## list the benchmarks
-	@$(call list,bench)
 
 toolchain:      ## get g++ 16, CMake 4.4 and Python with micromamba, in build/toolchain
 	@scripts/install-toolchain
@@ -69,10 +66,21 @@ lint:           ## check with clang-format and clang-tidy
 	@scripts/format --check
 	@scripts/lint
 
+bench:          ## compare with Redis and Valkey: ARGS=--quick; benchmark/run has the other benchmarks
+	@benchmark/run side_by_side $(ARGS)
+
+bench-check:    ## look for a slowdown, against redis-server or BASELINE=path/to/kvorum-server
+	@benchmark/run bench_check $(if $(BASELINE),--baseline $(BASELINE)) $(ARGS)
+
+bench-page:     ## measure the tables of benchmark/README.md again: ARGS=--release; needs root and make optimized
+	@OPTIMIZED=no scripts/build release server
+	@cmake --install build/release --component programs --prefix build/ordinary >/dev/null
+	@OPTIMIZED=$(or $(OPTIMIZED),yes) benchmark/run page $(ARGS); result=$$?; scripts/copy-figures && exit $$result
+
 qualify:        ##tests run all long checks of a release, or resume them; repeat some: CHECKS="tsan fuzz"
 	@scripts/qualify $(CHECKS)
 
-released:       ##tests build earlier releases from git history for the upgrade tests of `make test-all`
+released:       ##tests build the previous release from git history for the upgrade tests of `make test-all`
 	@scripts/build-released
 
 asan:           ##tests run the simulator, the parser, store and disk tests, and real nodes under ASan and UBSan
@@ -83,80 +91,6 @@ asan-all:       ##tests run all unit tests under ASan and UBSan
 
 tsan:           ##tests run the multi-threaded tests under TSan
 	@scripts/sanitize tsan
-
-bench:          ##bench compare with Redis, Valkey, etcd and a hardware roofline: ARGS=--quick takes 2 minutes
-	@scripts/install-packages build bench
-	@benchmark/run side_by_side $(ARGS)
-
-bench-check:    ##bench look for a slowdown, against redis-server or BASELINE=path/to/kvorum-server
-	@scripts/install-packages build bench
-	@benchmark/run bench_check $(if $(BASELINE),--baseline $(BASELINE)) $(ARGS)
-
-bench-turns:    ##bench compare in turns on a busy machine: ARGS="redis7-always kvorum-3 path/to/server"
-	@scripts/install-packages build bench
-	@benchmark/run in_turn $(or $(ARGS),redis7-always kvorum-3 roofline)
-
-bench-production: ##bench 4 GB under steady load through restarts and outages, beside Valkey: ARGS="--gigabytes 0.4"
-	@scripts/install-packages build bench
-	@benchmark/run production $(ARGS)
-
-bench-large:    ##bench memory at 10M keys and 10,000 connections: ARGS="--keys 1000000"
-	@scripts/install-packages build bench
-	@benchmark/run large $(ARGS)
-
-bench-size:     ##bench mappings, pauses, snapshot and start of a node of 1.5 and 15 GB: ARGS="--gigabytes 1.5"
-	@benchmark/run node_size $(ARGS)
-
-bench-cache:    ##bench cache misses on recorded traces, compared with Valkey: ARGS="--traces FOLDER --valkey PROGRAM"
-	@scripts/install-packages build bench
-	@benchmark/run cache $(ARGS)
-
-bench-full:     ##bench cost of eviction for writes: ARGS="--nodes 3"
-	@scripts/install-packages build bench
-	@benchmark/run full $(ARGS)
-
-bench-soak:     ##bench the memory of a cache that ages for an hour: ARGS="--valkey PROGRAM --minutes 10"
-	@scripts/install-packages build bench
-	@benchmark/run soak $(ARGS)
-
-bench-types:    ##bench memory and speed of each collection type, compared with Redis
-	@scripts/install-packages build bench
-	@benchmark/run by_type $(ARGS)
-
-bench-groups:   ##bench overhead of shards, the pause of a split, and slot migration beside Valkey
-	@scripts/install-packages build bench
-	@benchmark/run groups $(ARGS)
-	@benchmark/run slot_migration
-
-bench-prices:   ##bench work counted by script-work-limit, compared with CPU time
-	@benchmark/run prices $(ARGS)
-
-bench-frameworks: ##bench jobs a second of Celery, RQ, Sidekiq and BullMQ, and Django's cache; needs ruby-sidekiq
-	@scripts/install-packages build bench compat
-	@benchmark/run frameworks $(ARGS)
-
-bench-distance: ##bench reads, writes and failover with 4 and 40 ms between the nodes, beside etcd; needs root
-	@scripts/install-packages build distance
-	@benchmark/run distance $(ARGS)
-
-bench-neighbours: ##bench a light client beside greedy ones, and overload, beside Valkey: ARGS="--parts waits"
-	@scripts/install-packages build bench $(if $(findstring distant,$(ARGS)),distance)
-	@benchmark/run neighbours $(if $(BASELINE),--baseline $(BASELINE)) $(ARGS)
-
-bench-tls:      ##bench TLS costs, the cluster of `init --tls` behind HAProxy, and a storm of handshakes
-	@scripts/install-packages build bench
-	@benchmark/run tls $(ARGS)
-
-bench-page:     ##bench measure the tables of benchmark/README.md again; ARGS=--release: the headline and what has changed; needs root and make optimized
-	@scripts/install-packages build bench compat distance
-	@OPTIMIZED=no scripts/build release server
-	@cmake --install build/release --component programs --prefix build/ordinary >/dev/null
-	@OPTIMIZED=$(or $(OPTIMIZED),yes) benchmark/run page $(ARGS); result=$$?; scripts/copy-figures && exit $$result
-
-failover:       ##bench failover time, compared with etcd, Sentinel and Cluster: TRIALS=20
-	@scripts/install-packages build bench
-	@scripts/build release server
-	@python3 benchmark/failover.py --trials $(or $(TRIALS),20)
 
 compat:         ##tests test client, queue and lock libraries, and the Helm chart; needs their package registries
 	@scripts/install-packages cli compat bench

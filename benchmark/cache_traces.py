@@ -7,7 +7,7 @@ from collections.abc import Hashable, Iterator
 from pathlib import Path
 
 SOURCE = """\
-This benchmark needs a folder of traces: make bench-cache ARGS="--traces FOLDER --valkey PROGRAM"
+This benchmark needs a folder of traces: benchmark/run cache --traces FOLDER --valkey PROGRAM
 
 A trace has one key on each line, and may be compressed (.xz). The binary traces of cache2k work too.
 Download web07, web12, orm-busy and orm-night (*.trace.xz) from https://github.com/ben-manes/caffeine, folder

@@ -57,15 +57,16 @@ def parse(argv):
     if arguments.rounds < 1:
         parser.error("--rounds: at least 1")
     arguments.loads = [known[name] for name in arguments.loads.split(",")]
-    # Without a download: the newest Redis and Valkey are there if side_by_side.py has fetched them.
-    newer = newer_servers.find(os.path.join(arguments.folder, newer_servers.SUITE))
+    newer, why_not = {}, ""
+    if any(name.startswith(tuple(newer_servers.PROGRAMS)) for name in arguments.systems):
+        newer, why_not = newer_servers.prepare(os.path.join(arguments.folder, newer_servers.SUITE))
     by_name = {peer.name: peer
                for peer in peers(arguments.bin, newer) + tls_peers(arguments.bin, newer) + audit_peers(arguments.bin)}
     chosen = []
     for name in arguments.systems:
         program = name.removeprefix("follower:")
         if name not in by_name and not os.access(program, os.X_OK):
-            parser.error(f"{name}: neither a system nor a program")
+            parser.error(f"{name}: neither a system nor a program. {why_not}".strip())
         start = kvorum(os.path.abspath(program), 3, at_follower=program != name)
         chosen.append(by_name.get(name) or Peer(name, name, "", start))
     arguments.systems = chosen

@@ -13,7 +13,6 @@ import sys
 from collections.abc import Callable
 from pathlib import Path
 
-import newer_servers
 from side_by_side import ROOT, commit
 
 PAGE = Path(ROOT, "benchmark/README.md")
@@ -21,7 +20,6 @@ MEASUREMENT = re.compile(r"(?:<!-- measures: (?P<code>[^>]*) -->\n)?```\nbenchma
                          r"Output at commit (?P<commit>[\w, ]+):\n(?P<output>.*?)<!-- end -->", re.DOTALL)
 # Some programs begin with a paragraph that the page has in its own words.
 PREAMBLE = re.compile(r"\A(Kvorum at commit|\d+ trials each).*?\n\n", re.DOTALL)
-WITHOUT_VALKEY = ("modules", "search")
 
 
 def run(command: str) -> str:
@@ -79,8 +77,6 @@ def main() -> None:
     if options.list:
         print(*commands, sep="\n")
         return
-    if any(command.split()[0] not in WITHOUT_VALKEY for command in commands):
-        newer_servers.valkey_or_exit(Path(ROOT, "build/bench"))  # in_turn.py does not fetch them
     if failed := renew(PAGE, commands, label, run):
         sys.exit("\n  ".join(["These commands have failed:", *failed]))
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The picture of the README, drawn from what `make failover` and `make bench-turns` have measured last.
+"""The picture of the README, drawn from what failover.py and in_turn.py have measured last.
 
 Both keep their figures in figures.json, beside the commit that they were measured at, and draw
 docs/beside-others.svg anew.
@@ -37,5 +37,5 @@ def draw(figures):
               for kind, title, note, form in PANELS if kind in figures]
     commits = sorted({one["commit"] for one in figures.values()})
     with open(PICTURE, "w") as out:
-        footer = f"Measured on one machine at {', '.join(commits)}: make failover, make bench-turns"
+        footer = f"Measured on one machine at {', '.join(commits)}: benchmark/run failover and in_turn"
         out.write(chart.draw(panels, footer))
