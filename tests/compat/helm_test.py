@@ -27,6 +27,7 @@ import firewall  # noqa: E402
 from control_plane import ControlPlane, find_programs  # noqa: E402
 from kvorum_cluster import VERSION, Client, ReplyError, wait_until  # noqa: E402
 from kvorum_manual import code_block, recipe  # noqa: E402
+from kvorum_releases import NEWEST  # noqa: E402
 from kvorum_tls import Authority  # noqa: E402
 from pod_runner import GATEWAY, PodRunner  # noqa: E402
 from released_programs import released_program  # noqa: E402
@@ -34,8 +35,6 @@ from released_programs import released_program  # noqa: E402
 BIN = None
 CHART = ROOT / "deploy/helm/kvorum"
 MANIFEST = ROOT / "deploy/kubernetes/kvorum.yaml"
-RELEASED = "8d9bd93"
-WITHOUT_SHARDS = "c117069"  # the last release whose chart has one shard
 PROXY_PORT = 6479
 PATIENCE_S = 240
 
@@ -369,16 +368,22 @@ class Lifecycle(unittest.TestCase):
         self.settle(1)
         self.assertEqual(self.ask("SET", "key", "value"), "OK")
 
+    def add_released_image(self):
+        """Adds the image of the newest release. Returns a folder with that release's deploy/."""
+        folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        subprocess.run(f"git -C {ROOT} archive {NEWEST} deploy | tar -x -C {folder}", shell=True, check=True)
+        name = re.search(r'image: "(.*)"', (folder / MANIFEST.relative_to(ROOT)).read_text())[1]
+        docker = folder / "deploy/docker"
+        image = self.runner.add_image(name, docker / "entrypoint.sh", docker / "kvorum.conf")
+        for program in "kvorum-server", "kvorum-tool":
+            shutil.copy(released_program(NEWEST, program, folder), image / program)
+        return folder
+
     def test_volumes_of_the_released_manifest_go_on_working(self):
-        program = released_program(RELEASED, "kvorum-server", self.folder)
-        image = self.runner.add_image("kvorum")
-        shutil.copy(program, image / "kvorum-server")
-        for name in ("entrypoint.sh", "kvorum.conf"):
-            (image / name).write_text(output_of("git", "-C", ROOT, "show", f"{RELEASED}:deploy/docker/{name}"))
+        released = self.add_released_image()
         self.kubectl("create", "secret", "generic", "kvorum", "--from-literal=password=a password",
                      "--from-literal=cluster-secret=0123456789abcdef")
-        self.kubectl("apply", "-f", "-",
-                     text=output_of("git", "-C", ROOT, "show", f"{RELEASED}:{MANIFEST.relative_to(ROOT)}"))
+        self.kubectl("apply", "-f", released / MANIFEST.relative_to(ROOT))
         self.settle(3)
         self.kubectl("apply", "-f", MANIFEST)
         self.settle(3)
@@ -427,12 +432,8 @@ class Lifecycle(unittest.TestCase):
         self.kubectl("wait", f"job/{name}", "--for=condition=Complete", "--timeout=120s")
         return max(self.runner.volume(self.namespace, "backups").iterdir())
 
-    def test_a_release_without_shards_grows_to_three_and_shrinks_to_two(self):
-        folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        shutil.copy(released_program(WITHOUT_SHARDS, "kvorum-server", folder),
-                    self.runner.add_image("kvorum:0.7.0") / "kvorum-server")
-        subprocess.run(f"git -C {ROOT} archive {WITHOUT_SHARDS} deploy/helm | tar -x -C {folder}",
-                       shell=True, check=True)
+    def test_an_upgraded_release_grows_to_three_shards_and_shrinks_to_two(self):
+        folder = self.add_released_image()
         self.use_tls()
         self.sets = [f"written:{number}" for number in range(64)]
         # At this rate, each migration takes some seconds.
