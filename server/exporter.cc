@@ -385,11 +385,10 @@ void Exporter::AddPeer(NodeId peer) {
   const metrics::Labels labels{{kPeerLabel, std::to_string(peer.value())}};
   catalog_.Add("kvorum_peer_connected", "1 while this node's connections to the peer are up.",
                gauges->connected, labels);
-  catalog_.Add("kvorum_peer_encrypted",
-               "1 while the connections with the peer are up and encrypted.", gauges->encrypted,
-               labels);
-  catalog_.Add("kvorum_peer_tls", "1 while the connections with the peer are up and all use TLS.",
-               gauges->tls, labels);
+  for (const char* name : {"kvorum_peer_encrypted", "kvorum_peer_tls"}) {
+    catalog_.Add(name, "Equals kvorum_peer_connected, because all connections use TLS.",
+                 gauges->connected, labels);
+  }
   catalog_.Add("kvorum_peer_round_trip_seconds",
                "Round-trip time of a heartbeat to the peer. Leader only.", gauges->round_trip_us,
                labels, 1e-6);
@@ -513,10 +512,6 @@ void Exporter::Publish(const Diagnosis& diagnosis) {
 
 void Exporter::PublishPeer(NodeId peer, PeerGauges& gauges) const {
   gauges.connected.Set(links_.IsConnected(peer) ? 1 : 0);
-  const LinkCipher cipher =
-      links_.IsConnected(peer) ? links_.WeakestCipher(peer) : LinkCipher::kNone;
-  gauges.encrypted.Set(cipher != LinkCipher::kNone ? 1 : 0);
-  gauges.tls.Set(cipher == LinkCipher::kTls ? 1 : 0);
   const raft::Progress* const progress = node_.member().core().ProgressOf(peer);
   const std::optional<uint64_t> lag = LagOf(node_, peer);
   const bool leads = progress != nullptr;

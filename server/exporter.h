@@ -54,8 +54,6 @@ class Exporter {
     Gauge match_index;
     Gauge gets_snapshot;
     Gauge connected;
-    Gauge encrypted;
-    Gauge tls;
   };
 
   void AddConsensus();

@@ -45,8 +45,6 @@ void Welcome(const Config& config, const Booted& booted) {
   if (!booted.note.empty()) spdlog::warn("recovery: {}", booted.note);
   if (booted.restart.has_rebooted)
     spdlog::info("the machine has restarted: if a voter is missing, an election takes longer");
-  if (config.tls_cluster && config.peer_tls == PeerTls::kPrefer)
-    spdlog::info("tls-cluster still accepts older releases without TLS; peer-tls require does not");
   spdlog::info("state at index {}, log to index {}, term {}", booted.machine->applied().value(),
                booted.restart.last_index().value(), booted.restart.hard_state.term.value());
 }

@@ -128,12 +128,6 @@ void TellOfPassword(Node& node) {
 
 // Also with the same values, because the files may be new. Returns an error, or "".
 std::string RenewTls(const Node& node, const Config& changed, store::Argv argv) {
-  const NodeId old_peer =
-      changed.peer_tls > node.config().peer_tls ? node.host().PeerWithoutTls() : NodeId();
-  if (old_peer != NodeId()) {
-    return "ERR CONFIG SET failed (possibly related to argument 'peer-tls') - node " +
-           std::to_string(old_peer.value()) + " is connected without TLS: upgrade it first";
-  }
   for (size_t i = 2; i < argv.size(); i += 2) {
     const std::string name(FindDirective(argv[i])->name);
     // Leaving `verify` reads no files, so that it works with an expired certificate.

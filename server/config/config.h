@@ -131,7 +131,7 @@ struct Config {
   bool metrics_tls = false;
   TlsSettings tls;
   uint32_t tls_reload_s = 60;  // 0: only when told
-  PeerTls peer_tls = PeerTls::kPrefer;
+  PeerTls peer_tls = PeerTls::kRequire;
   bool tls_cluster = false;
   bool tls_replication = false;
 
@@ -252,8 +252,7 @@ struct Config {
     return raft_port == 0 && cluster_nodes.size() == 1 && cluster_nodes.front().peer_port == 0;
   }
   [[nodiscard]] bool UsesGreeter() const { return UsesTls() || !proxy_protocol_from.empty(); }
-  // Whatever the feature level is.
-  [[nodiscard]] bool PeersMustEncrypt() const { return tls_cluster || tls_replication; }
+  [[nodiscard]] bool MigratesWithTls() const { return tls_cluster || tls_replication; }
   // The ids in cluster-nodes are those of the first shard's founders.
   [[nodiscard]] const NodeAddress* Find(NodeId id) const {
     if (shard_number > 1) return nullptr;

@@ -24,6 +24,12 @@ std::string GetClientAuth(const Config& config) {
   return std::string(kClientAuthNames[static_cast<size_t>(config.tls.auth_clients)]);
 }
 
+std::string SetPeerTls(Config& config, Words words) {
+  constexpr std::string_view kRequire[] = {"require"};
+  return SetChoice<&Config::peer_tls, kPeerTlsNames>(
+      config, resp::EqualsIgnoreCase(words[0], "prefer") ? Words(kRequire) : words);
+}
+
 std::string SetProtocols(Config& config, Words words) {
   constexpr std::string_view kFault = "argument(s) must be one of the following: TLSv1.2, TLSv1.3";
   bool obsolete = false;
@@ -108,19 +114,15 @@ constexpr Directive kDirectives[] = {
         "cluster-announce-tls-proxy-port",
         "TLS proxy port of this node in SENTINEL and ROLE replies. 0: use the value of "
         "tls-proxy-port."),
-    Choice<&Config::peer_tls, kPeerTlsNames>(
-        "peer-tls",
-        "TLS between nodes. prefer: with every node whose release has it. require: refuse the "
-        "others. "
-        "verify: also require a certificate from a trusted CA.",
-        kRuntime),
-    YesNo<&Config::tls_cluster>(
-        "tls-cluster",
-        "Refuse unencrypted connections from other nodes, even from older releases that cannot "
-        "encrypt. MIGRATE then uses TLS. For TLS between nodes, see peer-tls."),
+    {"peer-tls",
+     "Nodes always use TLS with each other. require: with any certificate. verify: only with a "
+     "certificate from a trusted CA. prefer means require.",
+     SetPeerTls, GetChoice<&Config::peer_tls, kPeerTlsNames>, kRuntime},
+    YesNo<&Config::tls_cluster>("tls-cluster",
+                                "MIGRATE uses TLS. For TLS between nodes, see peer-tls."),
     YesNo<&Config::tls_replication>(
         "tls-replication",
-        "Connect to the source server of REPLICAOF with TLS. Implies tls-cluster."),
+        "Connect with TLS to the source of REPLICAOF and the target of MIGRATE."),
 };
 
 }  // namespace

@@ -74,7 +74,6 @@ void BootstrapListener::Accept() {
       silent->channel.AnnounceTls();
       Write(silent);
     });
-    Write(link);
     Read(link);
     Accept();
   });
@@ -109,8 +108,7 @@ bool BootstrapListener::Hear(Link& link, std::string_view bytes) {
   if (channel.is_proved() && hello.kind == LinkKind::kControl)
     call_ = {hello.cluster_id, hello.to, hello.Announced()};
   if (hello.kind != LinkKind::kQuestion) return false;
-  channel.Answer(channel.protection().cipher != LinkCipher::kNone ? LinkVerdict::kWelcome
-                                                                  : LinkVerdict::kRefused);
+  channel.Answer(LinkVerdict::kWelcome);
   if (channel.is_open()) channel.SendBody(reply_);
   return channel.is_open();
 }

@@ -119,7 +119,7 @@ OutsideCalls::OutsideCalls(EventLoop& loop, const Config& config)
 
 void OutsideCalls::Start(OutsideCall call, const std::function<void(OutsideCall::Replies)>& done) {
   std::optional<TlsSettings> tls;
-  if (config_.PeersMustEncrypt()) tls = TlsAsClient(config_);
+  if (config_.MigratesWithTls()) tls = TlsAsClient(config_);
   const Status started = Thread::StartDetached("kvorum-migrate", [loop = loop_, shared = shared_,
                                                                   call = std::move(call),
                                                                   tls = std::move(tls), done] {

@@ -7,12 +7,12 @@
 
 #include "base/check.h"
 #include "server/net/peer_frame.h"
-#include "server/net/peer_handshake.h"
 
 namespace kvorum::server {
 namespace {
 
 constexpr char kTlsHandshakeRecord = 0x16;
+constexpr size_t kAnnouncementBytes = 38;
 // In the place of a frame's length, it ends the sender's TLS session.
 constexpr std::string_view kRenewalMark = "\xff\xff\xff\xff";
 // Ciphertext for one system call. It stays in the CPU's cache.
@@ -20,39 +20,19 @@ constexpr size_t kEncryptStepBytes = size_t{256} << 10;
 
 static_assert(kMaxGreetingBytes <= PeerInbox::kBufferBytes);
 
-}  // namespace
-
-struct PeerChannel::Version4 {
-  std::optional<DiallerHandshake> dialler;
-  std::optional<ListenerHandshake> listener;
-  std::optional<FrameSeal> out;
-  std::optional<FrameSeal> in;
-};
-
-namespace {
-
-// Without X25519, only TLS can encrypt a link.
-PeerChannel::Options Feasible(PeerChannel::Options options) {
-  if (!KeyShare::IsAvailable()) options.mode = std::max(options.mode, PeerTls::kRequire);
-  return options;
+// A listener of release 0.8.0 may send a challenge of protocol version 4 instead of the
+// announcement. Its last bit then offers TLS.
+bool OffersTls(std::string_view announcement) {
+  return announcement.starts_with(PeerHead(kPeerVersion)) || (announcement.back() & 0x80) != 0;
 }
 
 }  // namespace
 
 PeerChannel::PeerChannel(Options options)
-    : options_(Feasible(std::move(options))), role_(PeerSession::Role::kListener) {
-  if (options_.mode != PeerTls::kPrefer) return;
-  version4_ = std::make_unique<Version4>();
-  challenge_ = version4_->listener.emplace(options_.contexts != nullptr).challenge();
-  wire_.tail() += challenge_;
-}
+    : options_(std::move(options)), role_(PeerSession::Role::kListener) {}
 
 PeerChannel::PeerChannel(Options options, Hello hello)
-    : options_(Feasible(std::move(options))),
-      role_(PeerSession::Role::kDialler),
-      hello_(std::move(hello)) {}
-
-PeerChannel::~PeerChannel() = default;
+    : options_(std::move(options)), role_(PeerSession::Role::kDialler), hello_(std::move(hello)) {}
 
 PeerChannel::Event PeerChannel::Next(std::string_view& input) {
   KV_CHECK(stage_ != Stage::kJudging);
@@ -79,14 +59,14 @@ void PeerChannel::CheckTls() {
             : ""));
 }
 
-// ---- the choice of the protocol -----------------------------------------------------------------
+// ---- the start of TLS ---------------------------------------------------------------------------
 
 PeerChannel::Event PeerChannel::Handshake(std::string_view& input) {
   const bool dials = role_ == PeerSession::Role::kDialler;
   std::string_view allowed = input.substr(0, kUnprovedPeerBytes - unproved_bytes_);
   const size_t offered = allowed.size();
-  if (is_negotiating()) dials ? ChooseAsDialler(allowed) : ChooseAsListener(allowed);
-  if (is_in_tls_handshake()) ContinueTls(allowed);
+  if (is_negotiating()) dials ? SkipAnnouncement(allowed) : AwaitClientHello(allowed);
+  if (stage_ == Stage::kTlsHandshake) ContinueTls(allowed);
   Event event = Event::kNone;
   while (stage_ == Stage::kProving && Fill(allowed, 0)) event = dials ? ReadVerdict() : ReadHello();
   unproved_bytes_ += offered - allowed.size();
@@ -96,55 +76,36 @@ PeerChannel::Event PeerChannel::Handshake(std::string_view& input) {
 }
 
 void PeerChannel::AnnounceTls() {
-  if (!is_negotiating() || !challenge_.empty()) return;
-  challenge_ = PeerHead(kTlsPeerVersion);
-  challenge_.resize(DiallerHandshake::kChallengeBytes);
-  wire_.tail() += challenge_;
+  if (!is_negotiating() || !announcement_.empty()) return;
+  announcement_ = PeerHead(kPeerVersion);
+  announcement_.resize(kAnnouncementBytes);
+  wire_.tail() += announcement_;
 }
 
-void PeerChannel::ChooseAsListener(std::string_view input) {
+void PeerChannel::AwaitClientHello(std::string_view input) {
   if (input.empty()) return;
-  if (input[0] == kTlsHandshakeRecord && options_.contexts != nullptr) {
-    version4_ = nullptr;
-    BeginTls();
-    stage_ = Stage::kTlsHandshake;
-  } else if (version4_ != nullptr) {
-    stage_ = Stage::kProving;
-  } else {
+  if (input[0] != kTlsHandshakeRecord) {
     AnnounceTls();
-    Fail("it does not speak TLS, which peer-tls requires");
+    return Fail("it does not speak TLS");
   }
+  BeginTls();
+  stage_ = Stage::kTlsHandshake;
 }
 
-// A mark is never ignored, not even after a failure. That would let an attacker force version 4.
-void PeerChannel::ChooseAsDialler(std::string_view& input) {
-  const bool requires_tls = options_.mode != PeerTls::kPrefer;
-  if (requires_tls) BeginTls();
+void PeerChannel::SkipAnnouncement(std::string_view& input) {
+  BeginTls();
   if (input.empty()) return;
-  if (requires_tls && challenge_.empty() && input[0] != 'K') {
-    stage_ = Stage::kTlsHandshake;
-    return;
+  if (!announcement_.empty() || input[0] == 'K') {
+    const std::string_view part = input.substr(0, kAnnouncementBytes - announcement_.size());
+    announcement_ += part;
+    input.remove_prefix(part.size());
+    if (announcement_.size() < kAnnouncementBytes) return;
+    const uint16_t version = announcement_.starts_with(PeerHead(4)) ? 4 : kPeerVersion;
+    if (std::string why = FaultOfPeerHead(announcement_, version); !why.empty()) return Fail(why);
+    if (!OffersTls(announcement_))
+      return Fail("its release has no TLS between nodes: upgrade it to 0.8.0 first, or stop it");
   }
-  const std::string_view part =
-      input.substr(0, DiallerHandshake::kChallengeBytes - challenge_.size());
-  challenge_ += part;
-  input.remove_prefix(part.size());
-  if (challenge_.size() < DiallerHandshake::kChallengeBytes) return;
-  std::string why = FaultOfPeerHead(challenge_, kPeerProtocolVersion);
-  const bool offers_tls = challenge_.starts_with(PeerHead(kTlsPeerVersion)) ||
-                          (why.empty() && (challenge_.back() & ListenerHandshake::kTlsMark) != 0);
-  if (offers_tls && options_.contexts != nullptr) {
-    BeginTls();
-    stage_ = Stage::kTlsHandshake;
-    return;
-  }
-  if (!why.empty()) return Fail(why);
-  if (requires_tls) return Fail("its release has no TLS between nodes, which peer-tls requires");
-  version4_ = std::make_unique<Version4>();
-  version4_->dialler.emplace(
-      options_.secrets, options_.demands_encryption ? Encryption::kDemanded : Encryption::kOffered);
-  wire_.tail() += version4_->dialler->Greet(challenge_, hello_, &why);
-  stage_ = Stage::kProving;
+  stage_ = Stage::kTlsHandshake;
 }
 
 void PeerChannel::BeginTls() {
@@ -160,7 +121,7 @@ void PeerChannel::BeginTls() {
 void PeerChannel::ContinueTls(std::string_view& input) {
   if (!tls_->Handshake(input, wire_.tail())) return CheckTls();
   stage_ = Stage::kProving;
-  protection_ = {LinkCipher::kTls, tls_->PeerCa()};
+  protection_ = {.ca = tls_->PeerCa()};
   // With the previous binding, nobody can splice another member's link into a renewal.
   const std::string previous = std::exchange(binding_, tls_->Binding());
   proofs_.emplace(previous + binding_);
@@ -172,38 +133,21 @@ void PeerChannel::ContinueTls(std::string_view& input) {
 
 PeerChannel::Event PeerChannel::ReadHello() {
   PeerGreeting greeting;
-  size_t size = 0;
   std::string why;
-  const FrameState state =
-      tls_ ? ReadGreeting(Arrived(), kTlsPeerVersion, 0, &greeting, &why)
-           : version4_->listener->Read(Arrived(), options_.secrets, &greeting.hello, &size, &why);
+  const FrameState state = ReadGreeting(Arrived(), &greeting, &why);
   if (state == FrameState::kBroken) Fail(why);
   if (state != FrameState::kReady) return Event::kNone;
   hello_ = greeting.hello;
-  if (tls_) {
-    size = greeting.size();
-    is_proved_ = proofs_->Check(greeting, options_.secrets, &protection_.secret);
-  } else if (const ListenerHandshake& listener = *version4_->listener; listener.proved()) {
-    is_proved_ = true;
-    protection_.secret = listener.proved_secret();
-    version4_->in.emplace(listener.keys().forth);
-    version4_->out.emplace(listener.keys().back);
-    if (listener.keys().forth.encrypts) protection_.cipher = LinkCipher::kVersion4;
-  }
-  inbox_.Consume(size);
+  is_proved_ = proofs_->Check(greeting, options_.secrets, &protection_.secret);
+  inbox_.Consume(greeting.size());
   stage_ = Stage::kJudging;
   return Event::kHello;
 }
 
 void PeerChannel::Answer(LinkVerdict verdict) {
   KV_CHECK(stage_ == Stage::kJudging);
-  if (tls_) {
-    plaintext_.tail() +=
-        is_proved_ ? proofs_->Answer(verdict, protection_.secret) : AnswerToStranger();
-  } else {
-    wire_.tail() += version4_->listener->Answer(verdict);
-    version4_->listener.reset();  // with its private key
-  }
+  plaintext_.tail() +=
+      is_proved_ ? proofs_->Answer(verdict, protection_.secret) : AnswerToStranger();
   Conclude(is_proved_ ? verdict : LinkVerdict::kStranger);
 }
 
@@ -211,16 +155,7 @@ PeerChannel::Event PeerChannel::ReadVerdict() {
   const std::string_view answer = Arrived().substr(0, kPeerAnswerBytes);
   if (answer.size() < kPeerAnswerBytes) return Event::kNone;
   inbox_.Consume(answer.size());
-  Conclude(tls_ ? proofs_->ReadAnswer(answer, options_.secrets, &protection_.secret)
-                : version4_->dialler->Read(answer));
-  if (is_open() && !tls_) {
-    const LinkKeys keys = std::exchange(version4_->dialler, std::nullopt)->keys();
-    version4_->out.emplace(keys.forth);
-    if (keys.forth.encrypts) {
-      version4_->in.emplace(keys.back);
-      protection_.cipher = LinkCipher::kVersion4;
-    }
-  }
+  Conclude(proofs_->ReadAnswer(answer, options_.secrets, &protection_.secret));
   return Event::kVerdict;
 }
 
@@ -236,7 +171,7 @@ void PeerChannel::Conclude(LinkVerdict verdict) {
 // ---- renewal ------------------------------------------------------------------------------------
 
 bool PeerChannel::RequestRenewal() {
-  if (!tls_ || hello_.kind == LinkKind::kKnock || hello_.kind == LinkKind::kQuestion) return false;
+  if (hello_.kind == LinkKind::kKnock || hello_.kind == LinkKind::kQuestion) return false;
   if (is_open() && !std::exchange(is_renewing_, true)) plaintext_.tail() += kRenewalMark;
   return true;
 }
@@ -269,14 +204,8 @@ std::string_view PeerChannel::Arrived() {
 // Moves bytes from `input` to the inbox. False: there were none.
 bool PeerChannel::Fill(std::string_view& input, size_t wanted) {
   const std::span<char> room = inbox_.Room(wanted);
-  size_t got = 0;
-  if (tls_) {
-    got = tls_->Decrypt(input, room, wire_.tail());
-    CheckTls();
-  } else {
-    got = input.copy(room.data(), room.size());
-    input.remove_prefix(got);
-  }
+  const size_t got = tls_->Decrypt(input, room, wire_.tail());
+  CheckTls();
   inbox_.Filled(got);
   return got > 0;
 }
@@ -290,14 +219,7 @@ PeerChannel::Event PeerChannel::ReadFrame(std::string_view& input) {
       inbox_.Consume(kRenewalMark.size());
       return Event::kRenewal;
     }
-    if (tls_) {
-      state = ReadPlainFrame(Arrived(), &body_, &size, &why);
-    } else if (version4_->in) {
-      state = OpenFrame(inbox_.bytes(), *version4_->in, &body_, &size, &why);
-    } else if (!inbox_.empty()) {
-      state = FrameState::kBroken;
-      why = "a reply on a link without encryption";
-    }
+    state = ReadPlainFrame(Arrived(), &body_, &size, &why);
   } while (state == FrameState::kNeedMore && Fill(input, size));
   if (state == FrameState::kBroken) Fail(why);
   if (state != FrameState::kReady) return Event::kNone;
@@ -308,18 +230,13 @@ PeerChannel::Event PeerChannel::ReadFrame(std::string_view& input) {
 void PeerChannel::Send(const PeerMessage& message) {
   if (stage_ == Stage::kEnded) return;
   KV_CHECK(verdict_ == LinkVerdict::kWelcome);
-  if (!tls_) return EncodeFrame(message, *version4_->out, wire_.tail());
   (is_renewing_ ? held_ : plaintext_).Push(message);
 }
 
 void PeerChannel::SendBody(std::string_view body) {
   if (stage_ == Stage::kEnded) return;
   KV_CHECK(verdict_ == LinkVerdict::kWelcome);
-  if (tls_) {
-    (is_renewing_ ? held_ : plaintext_).tail() += PlainFrame(body);
-  } else {
-    wire_.tail() += SealedFrame(body, *version4_->out);
-  }
+  (is_renewing_ ? held_ : plaintext_).tail() += PlainFrame(body);
 }
 
 std::string_view PeerChannel::Output() {

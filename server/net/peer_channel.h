@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// One end of a peer link, without socket or clock: bytes in, bytes out. It chooses the protocol,
-// proves the cluster secret, and frames messages (docs/formats/peer.md). No frame is sent or
-// delivered before the other end's proof is checked.
+// One end of a peer link, without socket or clock: bytes in, bytes out. It runs TLS, proves the
+// cluster secret, and frames messages (docs/formats/peer.md). No frame is sent or delivered before
+// the other end's proof is checked.
 //
-//                .--> kTlsHandshake --.  version 5
-//   kNegotiating-|                    |--> kProving --> kJudging (listener) --> kOpen
-//                '--------------------'  version 4, for releases without TLS
+//   kNegotiating --> kTlsHandshake --> kProving --> kJudging (listener) --> kOpen
 //
 // When a secret or CA is removed, a link that rests on it is *renewed*: both ends finish their TLS
 // session (kDraining), and go back to kTlsHandshake on the same connection. New frames wait
@@ -18,7 +16,6 @@
 
 #include <chrono>
 #include <cstdint>
-#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -31,13 +28,9 @@
 
 namespace kvorum::server {
 
-// The weakest first. Only release 0.2.0 cannot encrypt.
-enum class LinkCipher : uint8_t { kNone, kVersion4, kTls };
-
 struct LinkProtection {
-  LinkCipher cipher = LinkCipher::kNone;
   std::string ca;      // see PeerSession::PeerCa
-  std::string secret;  // that the other end has proved; a dialler of version 4 does not note it
+  std::string secret;  // that the other end has proved
 };
 
 // One thread at a time.
@@ -45,9 +38,8 @@ class PeerChannel {
  public:
   struct Options {
     std::vector<std::string> secrets;  // a dialler has at least one
-    PeerTls mode = PeerTls::kPrefer;
-    PeerContexts::Shared contexts;   // null, in tests: the channel is like that of an old release
-    bool demands_encryption = true;  // for a dialler in version 4
+    PeerTls mode = PeerTls::kRequire;
+    PeerContexts::Shared contexts;
     uint64_t records_per_key = PeerSession::kRecordsPerKey;
   };
   enum class Event : uint8_t {
@@ -63,19 +55,18 @@ class PeerChannel {
 
   explicit PeerChannel(Options options);      // a listener
   PeerChannel(Options options, Hello hello);  // a dialler
-  ~PeerChannel();
   PeerChannel(const PeerChannel&) = delete;
   PeerChannel& operator=(const PeerChannel&) = delete;
 
   // Removes the bytes that it has used from `input`.
   Event Next(std::string_view& input);
-  // A dialler with `prefer`, or of an old release, waits until the listener speaks. This tells it
-  // that TLS is required, unless either end has spoken.
+  // Tells a silent dialler that this is a peer port with TLS. Release 0.8.0 waits for that, and so
+  // does SortPort. Does nothing if either end has spoken.
   void AnnounceTls();
   // A dialler that has proved no secret gets kStranger instead.
   void Answer(LinkVerdict verdict);
 
-  // Does nothing during a renewal. False: only lasting links with TLS can be renewed.
+  // Does nothing during a renewal. False: only lasting links can be renewed.
   [[nodiscard]] bool RequestRenewal();
   // kHello or kVerdict then comes again.
   void Renew(Options options);
@@ -98,12 +89,10 @@ class PeerChannel {
   [[nodiscard]] raft::Whole whole() const { return inbox_.whole(); }
   [[nodiscard]] const std::string& fault() const { return fault_; }
 
-  // The cipher is kTls from the end of the TLS handshake on.
   [[nodiscard]] const LinkProtection& protection() const { return protection_; }
   [[nodiscard]] bool is_open() const { return stage_ == Stage::kOpen; }
   [[nodiscard]] bool is_renewing() const { return is_renewing_; }
   [[nodiscard]] bool is_negotiating() const { return stage_ == Stage::kNegotiating; }
-  [[nodiscard]] bool is_in_tls_handshake() const { return stage_ == Stage::kTlsHandshake; }
   [[nodiscard]] bool has_partial_frame() const { return !inbox_.empty(); }
   // See PeerSession::partial_record.
   [[nodiscard]] uint64_t partial_record() const { return tls_ ? tls_->partial_record() : 0; }
@@ -118,11 +107,10 @@ class PeerChannel {
     kOpen,
     kEnded
   };
-  struct Version4;
 
   Event Handshake(std::string_view& input);
-  void ChooseAsListener(std::string_view input);
-  void ChooseAsDialler(std::string_view& input);
+  void AwaitClientHello(std::string_view input);
+  void SkipAnnouncement(std::string_view& input);
   void BeginTls();
   void ContinueTls(std::string_view& input);
   Event ReadHello();
@@ -140,9 +128,8 @@ class PeerChannel {
   PeerSession::Role role_;
   Stage stage_ = Stage::kNegotiating;
   Hello hello_;
-  std::string challenge_;  // as far as it was sent or has arrived
+  std::string announcement_;  // as far as it was sent or has arrived
   size_t unproved_bytes_ = 0;
-  std::unique_ptr<Version4> version4_;
   std::optional<PeerSession> tls_;
   std::optional<BoundProofs> proofs_;
   std::string binding_;  // of the last TLS handshake

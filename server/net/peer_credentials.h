@@ -24,9 +24,8 @@ struct PeerCredentials {
   [[nodiscard]] bool Allows(const LinkProtection& link) const {
     if (!link.secret.empty() && std::ranges::count(config.cluster_secrets, link.secret) == 0)
       return false;
-    if (config.peer_tls == PeerTls::kVerify)
-      return certificates.peer_contexts()->cas.contains(link.ca);
-    return config.peer_tls == PeerTls::kPrefer || link.cipher == LinkCipher::kTls;
+    return config.peer_tls != PeerTls::kVerify ||
+           certificates.peer_contexts()->cas.contains(link.ca);
   }
 };
 

@@ -129,10 +129,6 @@ void PeerLinks::Dialled::Greet() {
     Complain("there is no cluster-secret for peers on other machines");
     return Reset();
   }
-  // An offer has no room to prove all of several secrets for encryption. So a listener that demands
-  // encryption may refuse it, before this node knows the feature level.
-  options.demands_encryption =
-      links_.DemandsEncryption() || (offer_refused_ && options.secrets.size() > 1);
   stream_.BeginHandshake(std::make_unique<PeerChannel>(std::move(options), OwnHello()),
                          kind_ == LinkKind::kControl);
   timer_.expires_after(kHandshakePatience);
@@ -167,8 +163,8 @@ void PeerLinks::Dialled::TakeVerdict() {
   const LinkVerdict verdict = stream_.channel().verdict();
   protection_ = stream_.channel().protection();
   if (verdict == LinkVerdict::kWelcome) {
-    if (!links_.Allows(protection_)) return Reset();  // the rules have just changed
-    if (!connected_) Welcomed();                      // otherwise the link was renewed
+    if (!links_.credentials_.Allows(protection_)) return Reset();  // the rules have just changed
+    if (!connected_) Welcomed();                                   // otherwise the link was renewed
   }
   Answered(verdict);
   if (verdict != LinkVerdict::kWelcome) Reset();
@@ -192,13 +188,10 @@ void PeerLinks::Dialled::Welcomed() {
   if (kind_ == LinkKind::kBeat)
     return links_.busy_beat_.LinkUp(peer_, stream_.socket().native_handle(), stream_.TakeChannel());
   stream_.BeginMessages(peer_);
-  // Every release that encrypts knows this message.
-  if (protection_.cipher != LinkCipher::kNone)
-    stream_.SendWithoutBranch(links_.node_->neighbours().TlsPortsOf(links_.config_.node_id));
+  stream_.SendWithoutBranch(links_.node_->neighbours().TlsPortsOf(links_.config_.node_id));
 }
 
 void PeerLinks::Dialled::Answered(LinkVerdict verdict) {
-  offer_refused_ = verdict == LinkVerdict::kRefused;
   timer_.cancel();
   switch (verdict) {
     case LinkVerdict::kWelcome: {
@@ -217,10 +210,7 @@ void PeerLinks::Dialled::Answered(LinkVerdict verdict) {
       return Complain("it refuses this node; its log says why");
     case LinkVerdict::kStranger:
       place_->Failed();
-      return Complain(std::string("it does not have this node's cluster-secret") +
-                      (links_.DemandsEncryption() && protection_.cipher != LinkCipher::kTls
-                           ? ", or its release cannot encrypt"
-                           : ""));
+      return Complain("it does not have this node's cluster-secret");
   }
 }
 

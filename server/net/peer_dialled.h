@@ -72,7 +72,6 @@ class PeerLinks::Dialled final : public std::enable_shared_from_this<Dialled>,
       0;  // no complaint before this time; 0: nothing has failed since it was connected
   bool connecting_ = false;
   bool connected_ = false;
-  bool offer_refused_ = false;  // the next handshake demands encryption
   bool stopped_ = false;
 };
 

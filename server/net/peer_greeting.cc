@@ -17,8 +17,8 @@ constexpr std::string_view kMagic = "KVRM";
 constexpr size_t kMaxHostBytes = 255;
 constexpr NodeId kLastNodeId{uint64_t{1} << 62};  // as in raft/codec.cc
 
-std::string BodyOf(const Hello& hello, std::string_view public_key) {
-  std::string body(public_key);
+std::string BodyOf(const Hello& hello) {
+  std::string body;
   PutU8(body, static_cast<uint8_t>(hello.kind));
   PutU64(body, hello.cluster_id);
   PutU64(body, hello.from.value());
@@ -32,9 +32,8 @@ std::string BodyOf(const Hello& hello, std::string_view public_key) {
   return body;
 }
 
-bool GetBody(std::string_view body, size_t key_bytes, Hello* hello) {
+bool GetBody(std::string_view body, Hello* hello) {
   Reader in(body);
-  in.Take(key_bytes);
   const uint8_t kind = in.U8();
   hello->kind = static_cast<LinkKind>(kind);
   hello->cluster_id = in.U64();
@@ -97,17 +96,16 @@ std::string FaultOfPeerHead(std::string_view stream, uint16_t version) {
          std::to_string(version);
 }
 
-std::string BeginGreeting(uint16_t version, std::string_view public_key, const Hello& hello) {
-  std::string bytes = PeerHead(version);
-  const std::string body = BodyOf(hello, public_key);
+std::string BeginGreeting(const Hello& hello) {
+  std::string bytes = PeerHead(kPeerVersion);
+  const std::string body = BodyOf(hello);
   PutU16(bytes, static_cast<uint16_t>(body.size()));
   return bytes + body;
 }
 
-FrameState ReadGreeting(std::string_view stream, uint16_t version, size_t key_bytes,
-                        PeerGreeting* greeting, std::string* why) {
+FrameState ReadGreeting(std::string_view stream, PeerGreeting* greeting, std::string* why) {
   constexpr size_t kHelloAt = kPeerHeadBytes + 2;
-  *why = FaultOfPeerHead(stream, version);
+  *why = FaultOfPeerHead(stream, kPeerVersion);
   if (!why->empty()) return FrameState::kBroken;
   if (stream.size() < kHelloAt) return FrameState::kNeedMore;
   const size_t length = Reader(stream.substr(kPeerHeadBytes)).U16();
@@ -119,12 +117,11 @@ FrameState ReadGreeting(std::string_view stream, uint16_t version, size_t key_by
   if (stream.size() <= count_at) return FrameState::kNeedMore;
   const size_t count = static_cast<unsigned char>(stream[count_at]);
   if (count == 0 || count > kMaxProofs ||
-      !GetBody(stream.substr(kHelloAt, length), key_bytes, &greeting->hello)) {
+      !GetBody(stream.substr(kHelloAt, length), &greeting->hello)) {
     *why = "a malformed hello";
     return FrameState::kBroken;
   }
   const size_t proof_bytes = count * sizeof(PeerProof);
-  greeting->public_key = stream.substr(kHelloAt, key_bytes);
   greeting->said = stream.substr(0, count_at);
   greeting->proofs = stream.substr(count_at + 1, proof_bytes);
   return greeting->proofs.size() == proof_bytes ? FrameState::kReady : FrameState::kNeedMore;

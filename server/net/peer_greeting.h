@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The parts of the peer handshake that all protocol versions share: the dialler's greeting, and the
-// HMAC that proves the cluster secret (docs/formats/peer.md).
+// The dialler's greeting, and the HMAC that proves the cluster secret (docs/formats/peer.md).
 #pragma once
 
 #include <array>
@@ -19,6 +18,7 @@ enum class FrameState : uint8_t { kNeedMore, kReady, kBroken };
 
 using PeerProof = std::array<unsigned char, 32>;
 
+inline constexpr uint16_t kPeerVersion = 5;
 inline constexpr size_t kPeerHeadBytes = 4 + 2;  // magic, version
 inline constexpr size_t kMaxHelloBytes = 1024;
 inline constexpr size_t kMaxProofs = 3;  // two secrets, and the proof for peers that need none
@@ -41,7 +41,6 @@ inline constexpr size_t kPeerAnswerBytes = 1 + sizeof(PeerProof);
 // Its views point into the stream that it was read from.
 struct PeerGreeting {
   Hello hello;
-  std::string_view public_key;
   std::string_view said;  // all bytes up to the end of the hello
   std::string_view proofs;
 
@@ -49,10 +48,8 @@ struct PeerGreeting {
 };
 
 // Returns the greeting up to the end of the hello.
-[[nodiscard]] std::string BeginGreeting(uint16_t version, std::string_view public_key,
-                                        const Hello& hello);
+[[nodiscard]] std::string BeginGreeting(const Hello& hello);
 // Safe on any bytes. `why` says what is wrong with a broken stream.
-FrameState ReadGreeting(std::string_view stream, uint16_t version, size_t key_bytes,
-                        PeerGreeting* greeting, std::string* why);
+FrameState ReadGreeting(std::string_view stream, PeerGreeting* greeting, std::string* why);
 
 }  // namespace kvorum::server

@@ -138,9 +138,9 @@ Admission PeerLinks::Heard::Judge() {
   if (!stream_.channel().is_proved())
     return {LinkVerdict::kStranger, "a peer that does not have the cluster-secret"};
   if (greeted_) return {};
-  return Admit(*links_.node_, *links_.acquaintances_,
-               {hello_, CandidatesOfCaller(hello_.Announced(), source_ip_),
-                protection_.cipher != LinkCipher::kNone, !protection_.secret.empty()});
+  return Admit(
+      *links_.node_, *links_.acquaintances_,
+      {hello_, CandidatesOfCaller(hello_.Announced(), source_ip_), !protection_.secret.empty()});
 }
 
 void PeerLinks::Heard::Reject(std::string_view why) {

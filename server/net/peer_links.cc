@@ -219,7 +219,7 @@ bool PeerLinks::SendBack(NodeId to, const PeerMessage& message) {
   const std::optional<LinkKind> kind = ReturnLinkFor(message);
   if (!kind || node_->machine().feature_level() < store::kReplyLinksLevel) return false;
   const std::shared_ptr<Heard> heard = LinkFrom(to, *kind);
-  if (heard == nullptr || heard->protection().cipher == LinkCipher::kNone) return false;
+  if (heard == nullptr) return false;
   heard->stream().Send(message);
   return !heard->TakeCopyTurn();
 }
@@ -249,43 +249,14 @@ void PeerLinks::Ask(const Question& question, const std::function<void(const Ans
   std::make_shared<Inquiry>(*this, question, answered)->Start();
 }
 
-bool PeerLinks::DemandsEncryption() const { return server::DemandsEncryption(*node_); }
-
-LinkCipher PeerLinks::WeakestCipher(NodeId peer) const {
-  LinkCipher weakest = LinkCipher::kTls;
-  if (const auto it = dialled_.find(peer); it != dialled_.end()) {
-    for (const std::shared_ptr<Dialled>& link : it->second.links) {
-      if (link->connected()) weakest = std::min(weakest, link->protection().cipher);
-    }
-  }
-  for (const std::shared_ptr<Heard>& heard : heard_) {
-    if (heard->greeted() && !heard->closed() && heard->from() == peer)
-      weakest = std::min(weakest, heard->protection().cipher);
-  }
-  return weakest;
-}
-
-NodeId PeerLinks::PeerWithoutTls() const {
-  for (const auto& [id, speaking] : dialled_) {
-    if (WeakestCipher(id) != LinkCipher::kTls) return id;
-  }
-  return {};
-}
-
-bool PeerLinks::Allows(const LinkProtection& link) const {
-  return credentials_.Allows(link) && (link.cipher != LinkCipher::kNone || !DemandsEncryption());
-}
-
 // A link that cannot be renewed ends. The first step of a renewal does not wait in handshakes_, so
 // only a few run at a time.
 void PeerLinks::RenewOutdatedLinks() {
   constexpr int kMostRenewals = 64;
   int renewals = 0;
   const auto may_stay = [&](auto& link) {
-    const LinkProtection& protection = link.protection();
-    if (Allows(protection) || link.stream().is_renewing()) return true;
-    return protection.cipher == LinkCipher::kTls &&
-           (++renewals > kMostRenewals || link.stream().Renew());
+    return credentials_.Allows(link.protection()) || link.stream().is_renewing() ||
+           ++renewals > kMostRenewals || link.stream().Renew();
   };
   for (auto& [id, speaking] : dialled_) {
     for (const std::shared_ptr<Dialled>& link : speaking.links) {
@@ -314,10 +285,6 @@ void PeerLinks::StepHandshakes() {
 }
 
 void PeerLinks::EndTurn() {
-  if (!demanded_ && DemandsEncryption()) {
-    demanded_ = true;
-    RenewOutdatedLinks();
-  }
   std::erase_if(questions_, [](const std::shared_ptr<Heard>& heard) {
     heard->ReplyIfReady();
     return heard->closed();

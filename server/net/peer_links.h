@@ -84,9 +84,6 @@ class PeerLinks final : public PeerWire {
   void EndTurn();
   // Writes the messages so far.
   void WriteAll();
-  // Among the open links to and from that peer. Without any, it is kTls.
-  [[nodiscard]] LinkCipher WeakestCipher(NodeId peer) const;
-  [[nodiscard]] NodeId PeerWithoutTls() const;  // 0: there is none
   [[nodiscard]] const Stats& stats() const { return stats_; }
   [[nodiscard]] BusyBeat& busy_beat() { return busy_beat_; }
 
@@ -98,8 +95,6 @@ class PeerLinks final : public PeerWire {
   friend class Dialled;
   friend class Heard;
 
-  [[nodiscard]] bool DemandsEncryption() const;
-  [[nodiscard]] bool Allows(const LinkProtection& link) const;
   void RenewOutdatedLinks();
   void Accept();
   void MakeRoomForStranger();
@@ -150,7 +145,6 @@ class PeerLinks final : public PeerWire {
   std::map<NodeId, Speaking> dialled_;
   std::vector<std::shared_ptr<Heard>> heard_;      // closed ones stay for a moment
   std::vector<std::shared_ptr<Heard>> questions_;  // those that wait for their reply
-  bool demanded_ = false;                          // encryption, at the end of the last turn
   std::vector<Stream*> unwritten_;                 // they have got messages since their last write
   std::deque<Stream*> handshakes_;                 // they wait for their next step
   Micros stepped_at_ = 0;                          // 0: this turn had no handshake

@@ -9,7 +9,6 @@
 namespace kvorum::server {
 namespace {
 
-// They differ from all purposes of version 4.
 constexpr char kCallPurpose = 'C';
 constexpr char kAnswerPurpose = 'A';
 
@@ -26,7 +25,7 @@ bool FindProved(BoundProofs::Secrets secrets, char purpose, std::string_view sai
 
 std::string BoundProofs::Greet(const Hello& hello, Secrets secrets) {
   KV_CHECK(!secrets.empty() && secrets.size() <= kMaxProofs);
-  std::string bytes = BeginGreeting(kTlsPeerVersion, "", hello);
+  std::string bytes = BeginGreeting(hello);
   transcript_ += bytes;
   PutU8(bytes, static_cast<uint8_t>(secrets.size()));
   for (const std::string& secret : secrets)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The handshake inside TLS, protocol version 5 (docs/formats/peer.md). A certificate does not prove
+// The handshake inside TLS (docs/formats/peer.md). A certificate does not prove
 // membership, because clients have certificates from the same CA. So both ends prove the cluster
 // secret, the dialler first.
 //
@@ -17,8 +17,6 @@
 #include "server/net/peer_greeting.h"
 
 namespace kvorum::server {
-
-inline constexpr uint16_t kTlsPeerVersion = 5;
 
 // `proved` gets the first of the secrets that the other end has proved.
 class BoundProofs {

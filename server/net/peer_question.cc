@@ -15,7 +15,7 @@ using std::chrono::milliseconds;
 
 // A peer port speaks first, at the latest after PeerChannel::kSilence. A slower one is recognized,
 // too, but it logs a refused link.
-constexpr milliseconds kChallengePatience{100};
+constexpr milliseconds kAnnouncementPatience{100};
 
 Status RunExchange(const PeerCredentials& credentials, const NodeAddress& node,
                    PeerExchange& exchange, milliseconds patience) {
@@ -35,24 +35,11 @@ Status RunExchange(const PeerCredentials& credentials, const NodeAddress& node,
   }
 }
 
-// For a link that the listener has closed.
-bool MayBeFirstRelease(const Config& config, const PeerChannel& channel) {
-  return config.peer_tls == PeerTls::kPrefer && channel.protection().cipher == LinkCipher::kNone;
-}
-
-// Anybody between the nodes can cause this way by cutting a link. So a node that is meant to say
-// nothing in clear keeps its password.
-Result<std::string> AskAsClient(const Config& config, const NodeAddress& node,
-                                const std::vector<std::string>& argv, milliseconds patience) {
+Result<std::string> AskAsClient(const NodeAddress& node, const std::vector<std::string>& argv,
+                                milliseconds patience) {
   BlockingClient client(patience);
   if (Status status = client.Connect(node.host, node.port); !status.ok()) return status;
-  Result<std::string> reply = client.Call(argv);
-  if (!reply.ok() || !reply.value().starts_with("-NOAUTH")) return reply;
-  if (config.requirepass.empty() || config.PeersMustEncrypt() || config.port == 0 ||
-      config.peer_tls != PeerTls::kPrefer)
-    return reply;
-  reply = client.Call(std::vector<std::string>{"AUTH", config.requirepass});
-  return reply.ok() && reply.value().starts_with("+OK") ? client.Call(argv) : reply;
+  return client.Call(argv);
 }
 
 }  // namespace
@@ -65,7 +52,6 @@ Status PeerExchange::Start(const PeerCredentials& credentials, const std::string
   PeerChannel::Options options = credentials.For(boost::asio::ip::make_address(peer, ignored));
   if (options.secrets.empty())
     return {StatusCode::kInvalid, TrustFaultOf(credentials.config, peer)};
-  options.demands_encryption = hello_.kind != LinkKind::kKnock;
   channel_.emplace(std::move(options), hello_);
   return Status::Ok();
 }
@@ -103,40 +89,24 @@ bool IsPeerQuestion(std::string_view request) {
 Result<std::string> AskNode(const PeerCredentials& credentials, const NodeAddress& node,
                             const std::vector<std::string>& argv, milliseconds patience) {
   const Config& config = credentials.config;
-  if (node.peer_port == 0) return AskAsClient(config, node, argv, patience);
+  if (node.peer_port == 0) return AskAsClient(node, argv, patience);
   PeerExchange exchange({LinkKind::kQuestion, ClusterIdOf(config), config.node_id}, argv);
-  Status status = RunExchange(credentials, node, exchange, patience);
-  if (status.ok()) return exchange.reply();
-  // A listener that hangs up on the hello does not know this kind of link.
-  if (status.code() != StatusCode::kNotFound || !MayBeFirstRelease(config, exchange.channel()))
+  if (Status status = RunExchange(credentials, node, exchange, patience); !status.ok())
     return status;
-  if (config.PeersMustEncrypt())
-    return Status(StatusCode::kIo,
-                  "it closed the connection, probably because its release cannot encrypt");
-  if (node.port == 0)
-    return Status(StatusCode::kIo,
-                  "it closed the connection, as release 0.2.0 does: give its client port");
-  return AskAsClient(config, node, argv, patience);
+  return exchange.reply();
 }
 
-// Half of the challenges of release 0.2.0 seem to offer TLS, and then it closes the link.
 Status KnockAt(const PeerCredentials& credentials, const NodeAddress& node, milliseconds patience) {
-  constexpr int kMostKnocks = 20;
   const Config& config = credentials.config;
-  for (int knocks = 1;; ++knocks) {
-    PeerExchange exchange({LinkKind::kKnock, ClusterIdOf(config), config.node_id}, {});
-    Status status = RunExchange(credentials, node, exchange, patience);
-    if (status.code() != StatusCode::kNotFound || !exchange.channel().is_in_tls_handshake() ||
-        knocks == kMostKnocks)
-      return status;
-  }
+  PeerExchange exchange({LinkKind::kKnock, ClusterIdOf(config), config.node_id}, {});
+  return RunExchange(credentials, node, exchange, patience);
 }
 
 Result<NodeAddress> SortPort(NodeAddress node, milliseconds patience) {
   if (node.peer_port != 0) return node;
   BlockingClient client(patience);
   Status status = client.Connect(node.host, node.port);
-  if (status.ok() && !client.Speaks(kChallengePatience)) status = client.Send("PING\r\n");
+  if (status.ok() && !client.Speaks(kAnnouncementPatience)) status = client.Send("PING\r\n");
   if (status.ok()) status = client.Receive();
   if (status.code() == StatusCode::kNotFound) {
     return Status(StatusCode::kIo,

@@ -4,7 +4,7 @@
 // goes to the peer port, over an encrypted link of its own. So it needs the cluster's secret, and
 // no password. The functions block, and run before the loop.
 //
-// Release 0.2.0 hangs up on such a link. It is asked at its client port, with requirepass.
+// A node of which only the client port is known is asked there, and never gets a password.
 #pragma once
 
 #include <chrono>

@@ -71,7 +71,6 @@ class Reactor final : public Host {
   void SetLogLevel(std::string_view loglevel) override { server::SetLogLevel(loglevel); }
   void Record(std::string_view line) override { record_(line); }
   Status UseTls(const NodeTls& settings, PeerTls mode) override;
-  [[nodiscard]] NodeId PeerWithoutTls() const override { return links_.PeerWithoutTls(); }
   [[nodiscard]] TlsFacts TlsInForce() const override;
   void CallOutside(OutsideCall&& call,
                    const std::function<void(OutsideCall::Replies)>& done) override {

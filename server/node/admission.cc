@@ -16,18 +16,12 @@ Admission Refusal(std::string caller, bool was_removed = false) {
 
 }  // namespace
 
-bool DemandsEncryption(const Node& node) {
-  return node.config().PeersMustEncrypt() ||
-         node.machine().feature_level() >= store::kEncryptedLevel;
-}
-
 Admission Admit(Node& node, disk::Acquaintances& met, const PeerCall& call) {
   const Hello& hello = call.hello;
   Neighbours& neighbours = node.neighbours();
   const std::string caller = "node " + std::to_string(hello.from.value());
   // The sender of a question may not know the cluster id yet.
-  if (hello.kind == LinkKind::kQuestion)
-    return call.encrypts ? Admission() : Refusal(caller + ", which asks without encryption");
+  if (hello.kind == LinkKind::kQuestion) return {};
   if (hello.cluster_id != ClusterIdOf(node.config())) {
     node.rivals().Suspect(call.addresses);
     return Refusal("another cluster's " + caller);
@@ -44,10 +38,6 @@ Admission Admit(Node& node, disk::Acquaintances& met, const PeerCall& call) {
   if (knocks) return {};
   if (!neighbours.Admits(hello.Announced()))
     return Refusal(caller + ", which is not a member", was_removed);
-  if (!call.encrypts && DemandsEncryption(node)) {
-    return Refusal(caller + ", which does not encrypt: that needs Kvorum " +
-                   std::string(store::ReleaseOf(store::kEncryptedLevel)) + " or newer");
-  }
   const Result<std::string> why = neighbours.Meet(met, hello.from, hello.incarnation,
                                                   hello.knows_addressee_as, call.has_secret);
   if (!why.ok()) {

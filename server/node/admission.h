@@ -15,7 +15,6 @@ namespace kvorum::server {
 struct PeerCall {
   Hello hello;
   std::vector<NodeAddress> addresses;  // where the caller may listen (server/net/peer_candidates.h)
-  bool encrypts = true;
   bool has_secret = true;  // false: the cluster has none, and the caller's network is trusted
 };
 
@@ -26,7 +25,5 @@ struct Admission {
 
 // Records a first meeting in `met`. May halt the node: see Neighbours::Meet.
 Admission Admit(Node& node, disk::Acquaintances& met, const PeerCall& call);
-
-[[nodiscard]] bool DemandsEncryption(const Node& node);
 
 }  // namespace kvorum::server

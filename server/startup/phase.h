@@ -16,7 +16,7 @@ namespace kvorum::server {
 
 struct Question {
   enum class Kind : uint8_t {
-    kCommand,      // sends `argv`; to release 0.2.0 as a client, with the password
+    kCommand,      // sends `argv`; to the client port if the peer port is unknown
     kPeerCommand,  // sends `argv`, and only to the peer port
     kKnock,        // checks that both nodes have the same secret and cluster id
     kSortPort,     // finds out whether the only port of `to` is for clients or for peers

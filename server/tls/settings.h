@@ -12,9 +12,9 @@ namespace kvorum::server {
 // Whether a client must show a certificate.
 enum class ClientAuth : uint8_t { kNo, kOptional, kYes };
 
-// The values of peer-tls, the weakest first.
-enum class PeerTls : uint8_t { kPrefer, kRequire, kVerify };
-inline constexpr std::string_view kPeerTlsNames[] = {"prefer", "require", "verify"};
+// The values of peer-tls.
+enum class PeerTls : uint8_t { kRequire, kVerify };
+inline constexpr std::string_view kPeerTlsNames[] = {"require", "verify"};
 
 // The directives of the same names, with tls- before them.
 struct TlsSettings {

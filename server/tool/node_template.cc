@@ -20,13 +20,13 @@ namespace {
 
 // The weakest mode of the members that answer.
 std::string PeerTlsModeOf(const ShardStatus& shard) {
-  std::string mode;
+  bool verifies = false;
   for (const NodeStatus& node : shard.nodes) {
     if (!node.Answers()) continue;
-    if (!node.raft.contains("peer_tls") || node.raft.at("peer_tls") == "prefer") return "prefer";
-    mode = mode != "require" && node.raft.at("peer_tls") == "verify" ? "verify" : "require";
+    verifies = node.raft.contains("peer_tls") && node.raft.at("peer_tls") == "verify";
+    if (!verifies) break;
   }
-  return mode.empty() ? "prefer" : mode;
+  return verifies ? "verify" : "require";
 }
 
 // Other values may name files of the node's machine, and cannot be checked here.
@@ -131,7 +131,6 @@ void NodeTemplate::AdoptSettingsOf(const ShardStatus& shard) {
   settings_ = usual.ok() ? usual.value() : SettingsInFiles(cluster_files_);
   settings_["peer-tls"] = PeerTlsModeOf(shard);
   if (usual.ok()) return;
-  if (settings_["peer-tls"] == "prefer") settings_["tls-cluster"] = "yes";
   std::cerr << "warning: new nodes do not get the members' settings, because CONFIG GET fails: "
             << usual.status().message() << '\n';
 }

@@ -11,8 +11,7 @@ from pathlib import Path
 
 from kvorum_cluster import Client, ReplyError, wait_until
 from kvorum_manual import recipe
-from kvorum_peer import QUESTION
-from kvorum_peer_tls import TlsLink
+from kvorum_peer import QUESTION, TlsLink
 from kvorum_site import Site
 
 SERVER = Path(sys.argv.pop(1)).resolve()

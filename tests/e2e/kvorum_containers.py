@@ -7,8 +7,8 @@ volume. Values are translated and never supplied, so a setting that the file lac
 import re
 from pathlib import Path
 
-from kvorum_cluster import PATIENCE_S, Cluster, free_port
-from kvorum_peer import QUESTION, Peer
+from kvorum_cluster import Cluster, free_port
+from kvorum_peer import QUESTION, TlsLink
 
 
 class Containers(Cluster):
@@ -58,10 +58,10 @@ class Containers(Cluster):
     def accepts_secret(self, number: int, secret: str) -> bool:
         """Nodes on loopback also start without a secret, so only a handshake shows that they have one."""
         node = self.nodes[number]
-        with Peer(node.peer_port, secret.encode(), PATIENCE_S, node.host) as peer:
-            verdict = peer.greet(QUESTION, cluster=0, sender=99, to=0, disk=0)
-        assert verdict in ("E", "S"), f"the verdict is {verdict!r}"
-        return verdict == "E"
+        with TlsLink(TlsLink.connect(node.peer_port, node.host), secret=secret) as peer:
+            verdict: bytes = peer.greet(QUESTION, cluster=0, sender=99, to=0, disk=0)
+        assert verdict in (b"W", b"S"), f"the verdict is {verdict!r}"
+        return verdict == b"W"
 
 
 def in_volume(path: str, mounts: dict[str, str]) -> str:

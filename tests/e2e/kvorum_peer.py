@@ -1,87 +1,25 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Plays a node that sends any bytes to another one (docs/formats/peer.md).
-
-    with Peer(port, secret) as peer:
-        peer.greet(CONTROL, cluster=4711, sender=1, to=2, disk=5)   # "E": welcome
-        peer.say(raft(7, 1, 0, 1))                                  # a frame, sealed
-
-Standard library only. The seal of a frame comes from the server's own libcrypto.
-"""
-import ctypes
-import ctypes.util
+"""The peer protocol, from docs/formats/peer.md alone and without the server's code."""
+import hashlib
 import hmac
-import os
+import re
 import socket
+import ssl
 import struct
+import tempfile
+from contextlib import suppress
 
-CONTROL, BULK, KNOCK, QUESTION = 1, 2, 3, 5
-VERSION = 4
-MAX = 2**64 - 1
-CHALLENGE_BYTES = 38
+from kvorum_cluster import PATIENCE_S, SECRET
+
+HEAD = b"KVRM\5\0"
+ANNOUNCEMENT = HEAD + bytes(32)
 ANSWER_BYTES = 33
-
-_crypto = ctypes.CDLL(ctypes.util.find_library("crypto") or "libcrypto.so.3")
-_crypto.EVP_CIPHER_CTX_new.restype = ctypes.c_void_p
-_crypto.EVP_aes_256_gcm.restype = ctypes.c_void_p
-
-
-def x25519(private, point):
-    """RFC 7748, section 5."""
-    p = 2**255 - 19
-    k = int.from_bytes(private, "little") & (2**254 - 8) | 2**254
-    u = int.from_bytes(point, "little") % 2**255
-    pair = [(1, 0), (u, 1)]
-    for bit in map(int, f"{k:b}"):
-        (x2, z2), (x3, z3) = pair[bit], pair[1 - bit]
-        aa, bb, da, cb = (x2 + z2)**2, (x2 - z2)**2, (x3 - z3) * (x2 + z2), (x3 + z3) * (x2 - z2)
-        pair[bit] = aa * bb % p, (aa - bb) * (aa + 121665 * (aa - bb)) % p
-        pair[1 - bit] = (da + cb)**2 % p, u * (da - cb)**2 % p
-    x, z = pair[0]
-    return (x * pow(z, p - 2, p) % p).to_bytes(32, "little")
-
-
-PRIVATE = os.urandom(32)
-PUBLIC = x25519(PRIVATE, bytes([9]))
-
-
-def gcm(key, number, head, body):
-    """The encrypted body and the tag of the frame with this number on its link."""
-    encrypted = ctypes.create_string_buffer(len(body))
-    context = ctypes.c_void_p(_crypto.EVP_CIPHER_CTX_new())
-    size = ctypes.c_int()
-    tag = ctypes.create_string_buffer(16)
-    _crypto.EVP_EncryptInit_ex(context, ctypes.c_void_p(_crypto.EVP_aes_256_gcm()), None, key,
-                               struct.pack("<QI", number, 0))
-    _crypto.EVP_EncryptUpdate(context, None, ctypes.byref(size), head, len(head))
-    _crypto.EVP_EncryptUpdate(context, encrypted, ctypes.byref(size), body, len(body))
-    _crypto.EVP_EncryptFinal_ex(context, tag, ctypes.byref(size))
-    _crypto.EVP_CIPHER_CTX_ctrl(context, 0x10, 16, tag)
-    _crypto.EVP_CIPHER_CTX_free(context)
-    return encrypted.raw + tag.raw
-
-
-def _make_table():
-    table = []
-    for byte in range(256):
-        for _ in range(8):
-            byte = (byte >> 1) ^ (0x82F63B78 if byte & 1 else 0)
-        table.append(byte)
-    return table
-
-
-_CRC_TABLE = _make_table()
-
-
-def crc32c(data):
-    crc = 0xFFFFFFFF
-    for byte in data:
-        crc = (crc >> 8) ^ _CRC_TABLE[(crc ^ byte) & 0xFF]
-    return crc ^ 0xFFFFFFFF
+CONTROL, BULK, KNOCK, QUESTION = 1, 2, 3, 5
+MAX = 2**64 - 1
 
 
 def header(length):
-    length = struct.pack("<I", length)
-    return length + struct.pack("<I", crc32c(length))
+    return struct.pack("<I", length)
 
 
 def raft(kind, *numbers, tail=b""):
@@ -90,18 +28,69 @@ def raft(kind, *numbers, tail=b""):
 
 
 def hello(link, cluster, sender, to, disk=1, known=0, host=b"127.0.0.1"):
-    body = PUBLIC + struct.pack("<BQQQQQHHH", link, cluster, sender, to, disk, known, 7000, 0, 0)
+    body = struct.pack("<BQQQQQHHH", link, cluster, sender, to, disk, known, 7000, 0, 0)
     return body + bytes([len(host)]) + host
 
 
-class Peer:
-    """A link that the test opens to a node's peer port."""
+def closes(connection):
+    """Waits until the other end has closed. Raises TimeoutError if it does not."""
+    with suppress(ConnectionError, ssl.SSLError):
+        while connection.recv(1 << 16):
+            pass
+    return True
 
-    def __init__(self, port, secret=b"", timeout=10.0, host="127.0.0.1"):
-        self.secret = secret
-        self.socket = socket.create_connection((host, port), timeout)
-        self.key = self.key_back = None
-        self.frames = 0
+
+def expand_label(secret, label, size):
+    """RFC 8446, section 7.1, for one block and the hash of an empty context."""
+    digest = {32: "sha256", 48: "sha384"}[len(secret)]
+    parts = (b"tls13 " + label, hashlib.new(digest).digest())
+    info = struct.pack(">H", size) + b"".join(bytes([len(part)]) + part for part in parts)
+    return hmac.digest(secret, info + b"\1", digest)[:size]
+
+
+def peer_context(certificate=None, client_certificate=None):
+    """For one TlsLink. A test can create it before the node's time limit for the handshake begins."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER if certificate else ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname = False
+    context.verify_mode = ssl.CERT_NONE
+    context.set_alpn_protocols(["kvorum-peer/5"])
+    context.set_ecdh_curve("prime256v1")  # the system may prefer a curve that is far slower than a peer's
+    if client_certificate:
+        context.load_cert_chain(*client_certificate)
+    if certificate:
+        context.load_cert_chain(*certificate)
+        context.num_tickets = 0
+    return context
+
+
+class TlsLink:
+    """One end of a link. With a certificate, it is the listener. Python has no TLS exporter, so the channel
+    binding comes from the key log."""
+
+    def __init__(self, connection, certificate=None, secret=SECRET, client_certificate=None, context=None):
+        self.secret = secret.encode()
+        context = context or peer_context(certificate, client_certificate)
+        if certificate:
+            connection.sendall(ANNOUNCEMENT)
+        connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        with tempfile.NamedTemporaryFile("r") as keys:
+            context.keylog_filename = keys.name
+            self.socket = context.wrap_socket(connection, server_side=bool(certificate))
+            context.keylog_filename = None
+            exporter = bytes.fromhex(re.search(r"^EXPORTER_SECRET \w+ (\w+)", keys.read(), re.M)[1])
+        derived = expand_label(exporter, b"EXPORTER-Channel-Binding", len(exporter))
+        self.transcript = expand_label(derived, b"exporter", 32)
+
+    @staticmethod
+    def connect(port, host="127.0.0.1"):
+        """A socket on which the listener has announced TLS."""
+        connection = socket.create_connection((host, port), PATIENCE_S)
+        announcement = connection.recv(len(ANNOUNCEMENT))
+        if not announcement:
+            connection.close()
+            raise ConnectionError("closed")
+        assert announcement == ANNOUNCEMENT, announcement
+        return connection
 
     def __enter__(self):
         return self
@@ -110,61 +99,47 @@ class Peer:
         self.socket.close()
 
     def exactly(self, count):
-        data = b""
-        while len(data) < count:
-            piece = self.socket.recv(count - len(data))
-            if not piece:
-                raise ConnectionError("closed")
-            data += piece
+        """Each part of the handshake, and each short frame, comes in one record."""
+        data = self.socket.recv(count)
+        if len(data) < count:
+            raise ConnectionError("closed")
         return data
+
+    def proof(self, purpose, verdict=b""):
+        return hmac.digest(self.secret, purpose + self.transcript + verdict, "sha256")
+
+    def send_hello(self, body, head=HEAD, length=None):
+        """Returns the verdict."""
+        greeting = head + struct.pack("<H", len(body) if length is None else length) + body
+        self.transcript += greeting
+        self.socket.sendall(greeting + b"\1" + self.proof(b"C"))
+        answer = self.exactly(ANSWER_BYTES)
+        assert answer[1:] == (bytes(32) if answer[:1] == b"S" else self.proof(b"A", answer[:1]))
+        return answer[:1]
+
+    def greet(self, *fields, **more):
+        return self.send_hello(hello(*fields, **more))
+
+    def read_hello(self):
+        head = self.exactly(len(HEAD) + 2)
+        body = self.exactly(int.from_bytes(head[-2:], "little"))
+        self.transcript += head + body
+        assert self.proof(b"C") in self.exactly(32 * self.exactly(1)[0])
+        return body
+
+    def answer(self, verdict):
+        self.socket.sendall(verdict + self.proof(b"A", verdict))
 
     def put(self, data):
         """Sends bytes. If the node has closed, they are lost: `closed` tells."""
-        try:
+        with suppress(ConnectionError, ssl.SSLError):
             self.socket.sendall(data)
-        except (BrokenPipeError, ConnectionResetError):
-            pass
-
-    def closed(self):
-        """Waits until the node has closed. Raises TimeoutError if it does not."""
-        try:
-            while self.socket.recv(1 << 16):
-                pass
-        except ConnectionResetError:
-            pass
-        return True
-
-    def shake(self, body, magic=b"KVRM", version=VERSION, length=None, purpose=b"E"):
-        """Sends this hello with a correct proof. Returns the verdict, or "" if the node just
-        closes."""
-        challenge = self.exactly(CHALLENGE_BYTES)
-        greeting = magic + struct.pack("<HH", version, len(body) if length is None else length) + body
-        said = challenge + greeting
-        self.put(greeting + b"\x01" + hmac.digest(self.secret, purpose + said, "sha256"))
-        try:
-            answer = self.exactly(ANSWER_BYTES)
-        except (ConnectionError, ConnectionResetError):
-            return ""
-        if answer[1:] == hmac.digest(self.secret, b"L" + said + answer[:1], "sha256"):
-            said += x25519(PRIVATE, challenge[6:])
-            self.key, self.key_back = (hmac.digest(self.secret, way + said, "sha256") for way in (b"X", b"Y"))
-        return answer[:1].decode()
-
-    def greet(self, link, cluster, sender, to, **more):
-        return self.shake(hello(link, cluster, sender, to, **more))
-
-    def sealed(self, body):
-        head = header(len(body))
-        self.frames += 1
-        return head + gcm(self.key, self.frames - 1, head, body)
-
-    def reply(self):
-        """The reply to a question. Encrypting twice gives the clear bytes."""
-        head = self.exactly(8)
-        rest = self.exactly(struct.unpack("<II", head)[0] + 16)
-        body = gcm(self.key_back, 0, head, rest[:-16])[:-16]
-        assert gcm(self.key_back, 0, head, body) == rest, "the tag is wrong"
-        return body
 
     def say(self, body):
-        self.put(self.sealed(body))
+        self.put(header(len(body)) + body)
+
+    def reply(self):
+        return self.exactly(int.from_bytes(self.exactly(4), "little"))
+
+    def closed(self):
+        return closes(self.socket)

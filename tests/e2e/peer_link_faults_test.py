@@ -16,7 +16,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 
 from kvorum_cluster import Cluster, ReplyError, free_port, wait_until
-from kvorum_peer_tls import TlsLink
+from kvorum_peer import TlsLink
 from kvorum_tls import Authority
 
 SERVER = sys.argv.pop(1)

@@ -11,8 +11,7 @@ import unittest
 from kvorum_cluster import SECRET, free_port, wait_until
 from kvorum_groups import fields_of
 from kvorum_linked import CLUSTER_ID, ENDLESS_SCRIPT, Linked
-from kvorum_peer import CONTROL
-from kvorum_peer_tls import TlsLink
+from kvorum_peer import CONTROL, TlsLink
 from kvorum_slow import SlowPort
 from kvorum_tls import Authority
 

@@ -18,8 +18,7 @@ from pathlib import Path
 
 from kvorum_cluster import PATIENCE_S, ReplyError, free_port, wait_until
 from kvorum_linked import CLUSTER_ID, ENDLESS_SCRIPT, Linked
-from kvorum_peer import CONTROL, KNOCK
-from kvorum_peer_tls import TlsLink, peer_context
+from kvorum_peer import CONTROL, KNOCK, TlsLink, peer_context
 from kvorum_tls import Authority, TlsCluster
 
 SERVER = sys.argv.pop(1)
@@ -31,6 +30,7 @@ class Modes(unittest.TestCase):
             for number, mode in enumerate(("prefer", "require", "verify"), 1):
                 cluster.start(number, "--peer-tls", mode)
             cluster.wait_for_tls()
+            self.assertEqual(cluster.send(1, "CONFIG", "GET", "peer-tls")[1], b"require")
 
     def test_openssl_sees_tls_1_3_without_any_certificate_file(self):
         with Linked(SERVER, "--peer-tls", "require", certified=False) as cluster:
@@ -58,7 +58,7 @@ class Modes(unittest.TestCase):
             cluster.wait_for_tls()
             cluster.wait_for_log(1, "a generated certificate")
             self.assertRaisesRegex(ReplyError, "has expired", cluster.send, 1, "CONFIG", "SET", "peer-tls", "verify")
-            self.assertEqual(cluster.send(1, "CONFIG", "GET", "peer-tls")[1], b"prefer")
+            self.assertEqual(cluster.send(1, "CONFIG", "GET", "peer-tls")[1], b"require")
 
     def test_peers_get_a_renewed_certificate_although_the_client_certificate_is_broken(self):
         with TlsCluster(SERVER) as cluster:

@@ -5,21 +5,24 @@ The line numbers are those of the list in bad_inputs_test.py.
 
 Usage: peers_test.py <kvorum-server> [unittest arguments]"""
 import os
+import random
 import re
 import shutil
+import socket
 import struct
 import sys
 import time
 import unittest
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from kvorum_cluster import LEVEL, SECRET, Client, Cluster, ReplyError, free_port, wait_until  # noqa: E402
-from kvorum_peer import BULK, CONTROL, KNOCK, MAX, QUESTION, Peer, crc32c, header, hello, raft  # noqa: E402
+from kvorum_cluster import PATIENCE_S, SECRET, Client, Cluster, ReplyError, free_port, wait_until  # noqa: E402
+from kvorum_peer import BULK, CONTROL, KNOCK, MAX, QUESTION, TlsLink, closes, header, hello, raft  # noqa: E402
 
 SERVER = sys.argv.pop(1)
 CLUSTER_ID = 4711
 HEARTBEAT, VOTE, APPEND, SNAPSHOT, LOST = 7, 3, 5, 9, 14
 TLS_HELLO = bytes.fromhex("1603010200010001fc0303") + bytes(range(9, 13)) * 16
+VERSION_4 = b"KVRM\4\0" + bytes(100)
 
 
 def memory_of(process):
@@ -78,21 +81,24 @@ class PeerPort(unittest.TestCase):
             client("INCR", "writes")
             self.assertEqual(client("WAIT", "2", "10000"), 2)  # both followers are connected
 
-    def peer(self, secret=SECRET.encode()):
-        return Peer(self.cluster.nodes[self.follower].peer_port, secret)
+    def connect(self):
+        return socket.create_connection(("127.0.0.1", self.cluster.nodes[self.follower].peer_port), PATIENCE_S)
+
+    def peer(self, secret=SECRET):
+        return TlsLink(TlsLink.connect(self.cluster.nodes[self.follower].peer_port), secret=secret)
 
     def member(self, link=CONTROL):
         """A link whose sender the node takes for the leader."""
         peer = self.peer()
         self.addCleanup(peer.__exit__)
-        self.assertEqual(peer.greet(link, CLUSTER_ID, self.leader, self.follower, disk=self.disk), "E")
+        self.assertEqual(peer.greet(link, CLUSTER_ID, self.leader, self.follower, disk=self.disk), b"W")
         return peer
 
     def test_line_56_clients_on_the_peer_port(self):
-        for data in (Client.encode(["PING"]), b"PING\r\n", TLS_HELLO, b"GET / HTTP/1.1\r\n\r\n"):
-            with self.peer() as peer:
-                peer.put(data)
-                self.assertTrue(peer.closed(), data)
+        for data in (Client.encode(["PING"]), b"PING\r\n", TLS_HELLO, b"GET / HTTP/1.1\r\n\r\n", VERSION_4):
+            with self.connect() as connection:
+                connection.sendall(data)
+                self.assertTrue(closes(connection), data)
         with open(self.cluster.nodes[self.follower].log) as log:
             self.assertLessEqual(log.read().count("peer link refused"), 2)
 
@@ -101,38 +107,33 @@ class PeerPort(unittest.TestCase):
         good = hello(CONTROL, CLUSTER_ID, self.leader, self.follower, disk=self.disk)
         pair = (self.leader, self.follower)
         for what, expected, body, more in (
-                ("magic", "", good, {"magic": b"KVRN"}),
-                ("version", "", good, {"version": 3}),
-                ("cluster", "N", hello(1, CLUSTER_ID + 1, *pair, disk=self.disk), {}),
-                ("addressee", "N", hello(1, CLUSTER_ID, self.leader, third, disk=self.disk), {}),
-                ("another disk", "N", hello(1, CLUSTER_ID, *pair, disk=self.disk + 1), {}),
+                ("magic", "", good, {"head": b"KVRN\5\0"}),
+                ("version", "", good, {"head": b"KVRM\4\0"}),
+                ("cluster", b"N", hello(1, CLUSTER_ID + 1, *pair, disk=self.disk), {}),
+                ("addressee", b"N", hello(1, CLUSTER_ID, self.leader, third, disk=self.disk), {}),
+                ("another disk", b"N", hello(1, CLUSTER_ID, *pair, disk=self.disk + 1), {}),
                 ("no disk", "", hello(1, CLUSTER_ID, *pair, disk=0), {}),
-                ("itself", "N", hello(1, CLUSTER_ID, self.follower, self.follower), {}),
-                ("nobody", "N", hello(1, CLUSTER_ID, 0, self.follower), {}),
+                ("itself", b"N", hello(1, CLUSTER_ID, self.follower, self.follower), {}),
+                ("nobody", b"N", hello(1, CLUSTER_ID, 0, self.follower), {}),
                 ("highest", "", hello(1, CLUSTER_ID, MAX, self.follower), {}),
                 ("link", "", hello(6, CLUSTER_ID, *pair, disk=self.disk), {}),
                 ("left over", "", good + b"x", {}),
                 ("cut", "", good[:-1], {}),
                 ("long", "", good, {"length": 1025}),
                 ("no length", "", good, {"length": 0}),
-                ("knock", "E", hello(KNOCK, CLUSTER_ID, 9, 0, disk=0), {})):
+                ("knock", b"W", hello(KNOCK, CLUSTER_ID, 9, 0, disk=0), {})):
             with self.subTest(what), self.peer() as peer:
-                self.assertEqual(peer.shake(body, **more), expected)
+                if expected:
+                    self.assertEqual(peer.send_hello(body, **more), expected)
+                else:
+                    self.assertRaises(ConnectionError, peer.send_hello, body, **more)
                 self.assertTrue(peer.closed())
-
-    def test_a_link_without_encryption_is_refused(self):
-        wait_until(lambda: self.metric(self.follower, "kvorum_feature_level") == LEVEL, "the level has risen")
-        good = hello(CONTROL, CLUSTER_ID, self.leader, self.follower, disk=self.disk)
-        with self.peer() as peer:
-            self.assertEqual(peer.shake(good, purpose=b"D"), "N")
-        with self.peer() as peer:  # with this public key, everybody would know the shared one
-            self.assertEqual(peer.shake(bytes(32) + good[32:]), "S")
 
     def test_only_the_questions_of_a_new_node_are_answered(self):
         nodes, flush = Client.encode(["RAFT", "NODES"]), Client.encode(["FLUSHALL"])
         for request in (nodes, flush, nodes + flush, nodes[:-1], Client.encode(["RAFT", "LOG"])):
             with self.peer() as peer:
-                self.assertEqual(peer.greet(QUESTION, 0, 9, 0, disk=0), "E")
+                self.assertEqual(peer.greet(QUESTION, 0, 9, 0, disk=0), b"W")
                 peer.say(request)
                 if request == nodes:
                     self.assertTrue(peer.reply().startswith(b"*3\r\n"))
@@ -140,25 +141,24 @@ class PeerPort(unittest.TestCase):
 
     def test_strangers_are_not_heard(self):
         """Strangers know everything except the secret."""
-        for secret in (b"", b"a secret of their own"):
+        for secret in ("", "a secret of their own"):
             with self.subTest(secret), self.peer(secret) as peer:
                 self.assertEqual(peer.greet(CONTROL, CLUSTER_ID, self.leader, self.follower,
-                                            disk=self.disk, known=1), "S")
-                self.assertIsNone(peer.key)
+                                            disk=self.disk, known=1), b"S")
                 peer.put(header(10) + raft(HEARTBEAT, 2**62))
                 self.assertTrue(peer.closed())
 
     def test_strangers_do_not_keep_members_out(self):
-        others = [self.peer() for _ in range(300)]
+        others = [self.connect() for _ in range(300)]
         self.member()
-        for peer in others:
-            peer.__exit__()
+        for connection in others:
+            connection.close()
 
     def test_a_node_that_was_met_with_another_disk_halts_nobody(self):
         """The other node may belong to another cluster and look for its own node with this id."""
         with self.peer() as peer:
             self.assertEqual(peer.greet(CONTROL, CLUSTER_ID, self.leader, self.follower,
-                                        disk=self.disk + 1, known=77), "N")
+                                        disk=self.disk + 1, known=77), b"N")
 
     def test_numbers_far_beyond_what_is_known_are_not_believed(self):
         """Not even from a member: a term of 2^62 would be the last one."""
@@ -206,11 +206,9 @@ class PeerPort(unittest.TestCase):
                 peer.say(body)
                 self.assertTrue(peer.closed(), what)
         for what, data in {
-                "length": b"\xff\xff\xff\xff\0\0\0\0",
+                "length": header(2**32 - 2),
                 "longer than any": header((600 << 20) + 1),
-                "no length": header(0),
-                "a flipped bit": b"\x0b" + header(10)[1:] + raft(11, term) + b"\0" * 16,
-                "no tag": header(10) + raft(11, term) + b"\0" * 16}.items():
+                "no length": header(0)}.items():
             peer = self.member()
             peer.put(data)
             self.assertTrue(peer.closed(), what)
@@ -218,13 +216,13 @@ class PeerPort(unittest.TestCase):
 
     def test_line_57_random_bytes_after_a_good_hello(self):
         for seed in range(20):
-            noise = b"".join(struct.pack("<I", crc32c(bytes([seed, i]))) for i in range(250))
+            noise = random.Random(seed).randbytes(1000)
             peer = self.member()
             peer.put(b"\x40\0\0\0" + noise)
             self.assertTrue(peer.closed(), f"noise {seed}")
             peer = self.member()
             peer.say(noise)
-            self.assertTrue(peer.closed(), f"sealed noise {seed}")
+            self.assertTrue(peer.closed(), f"framed noise {seed}")
 
     def test_line_57_a_great_length_is_believed_when_it_has_arrived(self):
         process = self.cluster.nodes[self.follower].process
@@ -323,6 +321,19 @@ class Secrets(unittest.TestCase):
                 self.assertEqual(len(client("RAFT", "NODES")), 3)
             newcomer.start(1, "--cluster-secret", SECRET)
             wait_until(lambda: self.members(leader.port) == 4, "it was taken in")
+
+    def test_a_newcomer_never_sends_its_password(self):
+        with Cluster(SERVER, nodes=1, start=False) as newcomer, socket.create_server(("127.0.0.1", 0)) as member:
+            member.settimeout(PATIENCE_S)
+            newcomer.start(1, "--join", f"127.0.0.1:{member.getsockname()[1]}", "--node-id", "4",
+                           "--raft-port", str(free_port()), "--requirepass", "a long password")
+            for request in b"PING\r\n", Client.encode(["RAFT", "NODES"]):
+                with member.accept()[0] as connection:
+                    self.assertEqual(connection.recv(1000), request)
+                    connection.sendall(b"-NOAUTH Authentication required.\r\n")
+                    self.assertEqual(connection.recv(1000), b"")
+            self.assertEqual(newcomer.nodes[1].process.wait(30), 1)
+            self.assertIn("join needs no password if it names the peer port", newcomer.log_tail(1))
 
     @staticmethod
     def members(port):

@@ -21,7 +21,6 @@ import kvorum_manual
 from kvorum_cluster import LEVEL, PATIENCE_S, Client, ClusterClient, ReplyError, die_with_parent, free_port, wait_until
 from kvorum_groups import fields_of
 from kvorum_manual import RELEASED, key_restores, recipe
-from kvorum_peer import CONTROL, Peer, hello
 from kvorum_tls import Authority
 from redis_server import Redis, differences, fill, info
 
@@ -624,21 +623,6 @@ class Tls(Recipes):
                 [os.path.join(BINARIES, "kvorum-server"), self.path(f"{number}.conf")],
                 stdout=log, stderr=log, preexec_fn=die_with_parent)
 
-    def assert_refuses_plaintext_peers_during_startup(self, raft_info):
-        """A node that restarts alone cannot apply its log, so it does not know the feature level."""
-        cluster_id = int(re.search(r"cluster_id\W+(\d+)", self.shell(raft_info))[1])
-        for server in self.servers.values():
-            server.kill()
-            server.wait()
-        self.start_node(1)
-        wait_until(lambda: "commit_index" in self.shell(raft_info), "node 1 answers")
-        secret = Path(self.path("cluster-secret")).read_bytes().strip()
-        with Peer(self.machine("kv1").peer_port, secret, timeout=PATIENCE_S) as peer:
-            self.assertEqual(peer.shake(hello(CONTROL, cluster_id, sender=2, to=1), purpose=b"D"), "N")
-        # The verdict alone proves nothing: the node also refuses this peer for its unknown data directory.
-        refusal = wait_until(lambda: re.search(r"refused: .*\n", Path(self.path("1.log")).read_text()), "the reason")
-        self.assertIn("does not encrypt", refusal[0])
-
     def test_mutual_tls(self):
         create = recipe(RELEASED, "Create secrets and certificates")
         self.assertEqual(self.shell(line.replace("DNS:$name", "DNS:localhost") for line in create), "")
@@ -650,7 +634,6 @@ class Tls(Recipes):
         self.assertIn("commit_index", self.shell([login, call]))
         self.assertIn("NOAUTH", self.shell([ping]))
         self.assertNotIn("PONG", self.shell([login, ping.replace("--cert app.crt --key app.key", "")]))
-        self.assert_refuses_plaintext_peers_during_startup([login, call])
 
 
 if __name__ == "__main__":

@@ -22,8 +22,8 @@ kvorum_fuzz(resp SOURCES resp.cc LINK kvorum_resp)
 kvorum_fuzz(wal SOURCES wal.cc LINK kvorum_memory_files kvorum_disk)
 kvorum_fuzz(snapshot SOURCES snapshot.cc LINK kvorum_memory_files kvorum_replica)
 # Messages from peers: the only input of server/ that needs no socket.
-set(peer_sources key_share.cc peer_channel.cc peer_codec.cc peer_frame.cc peer_greeting.cc peer_handshake.cc
-  peer_inbox.cc peer_proofs.cc peer_queue.cc peer_seal.cc)
+set(peer_sources peer_channel.cc peer_codec.cc peer_frame.cc peer_greeting.cc
+  peer_inbox.cc peer_proofs.cc peer_queue.cc)
 list(TRANSFORM peer_sources PREPEND ../../server/net/)
 kvorum_library(peer_bytes COLD SOURCES ${peer_sources} LINK kvorum_raft kvorum_store kvorum_tls)
 kvorum_fuzz(channel SOURCES channel.cc LINK kvorum_peer_bytes)

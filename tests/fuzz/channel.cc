@@ -38,9 +38,7 @@ struct Direction {
 using Directions = std::array<Direction, 2>;
 
 PeerChannel::Options DrawOptions(model::ByteChoices& in) {
-  const uint64_t mode = in.Below(4);
-  PeerChannel::Options options =
-      mode == 3 ? server::OldRelease() : server::NewRelease(static_cast<PeerTls>(mode));
+  PeerChannel::Options options = server::PairOptions(static_cast<PeerTls>(in.Below(2)));
   if (in.Below(8) == 7) options.secrets = {"another secret"};
   options.records_per_key = 1 + in.Below(8);
   return options;
@@ -80,14 +78,11 @@ void RunLink(model::ByteChoices& in, bool is_hostile) {
     if (step == 5) Damage(in, direction.on_the_way);
   }
   Settle(link, both);
-  const bool has_tls = dials.contexts != nullptr && listens.contexts != nullptr;
-  const bool may_open = dials.secrets == listens.secrets &&
-                        (has_tls || std::max(dials.mode, listens.mode) == PeerTls::kPrefer);
+  const bool may_open = dials.secrets == listens.secrets;
   for (const Direction& direction : both) {
     const auto& [channel, options, verdict, arrived] = direction.to;
     KV_CHECK(std::ranges::mismatch(arrived, direction.sent).in1 == arrived.end());
-    if (channel.verdict() == server::LinkVerdict::kWelcome)
-      KV_CHECK(may_open && has_tls == (channel.protection().cipher == server::LinkCipher::kTls));
+    if (channel.verdict() == server::LinkVerdict::kWelcome) KV_CHECK(may_open);
     if (!is_hostile) KV_CHECK(channel.is_open() == may_open && arrived == direction.sent);
   }
 }

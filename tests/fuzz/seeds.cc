@@ -11,8 +11,9 @@
 #include "base/coding.h"
 #include "base/rng.h"
 #include "raft/codec.h"
+#include "server/net/peer_codec.h"
 #include "server/net/peer_frame.h"
-#include "server/net/peer_handshake.h"
+#include "server/net/peer_proofs.h"
 #include "store/command/opcode.h"
 #include "store/entry/envelope.h"
 
@@ -105,7 +106,6 @@ std::vector<raft::Message> Messages() {
 }
 
 Inputs Peer() {
-  constexpr size_t kHeaderBytes = 8;
   std::vector<server::PeerMessage> messages;
   for (const raft::Message& message : Messages()) messages.emplace_back(message);
   server::Forward forward;
@@ -132,20 +132,15 @@ Inputs Peer() {
   messages.emplace_back(server::SplitRiskReport{1, {{1, "effect", "request"}}});
   Inputs inputs;
   for (const server::PeerMessage& message : messages) {
-    std::string frame;
-    server::FrameSeal seal({});
-    server::EncodeFrame(message, seal, frame);
-    inputs.push_back("\1" + frame.substr(kHeaderBytes, frame.size() - kHeaderBytes -
-                                                           server::FrameSeal::kTagBytes));
-    if (inputs.size() == 1) inputs.push_back(std::string(1, '\0') + frame);
+    std::string body;
+    server::EncodeMessage(message, body);
+    inputs.push_back("\1" + body);
+    if (inputs.size() == 1) inputs.push_back('\0' + server::PlainFrame(body));
   }
   const std::string secret = "a secret";
-  std::string why;
-  inputs.push_back(std::string(1, '\0') + server::DiallerHandshake({&secret, 1}, {})
-                                              .Greet(server::ListenerHandshake().challenge(),
-                                                     {server::LinkKind::kBulk, 77, NodeId(1),
-                                                      NodeId(2), "host", 7000, 17000, 5, 6},
-                                                     &why));
+  const server::Hello hello{
+      server::LinkKind::kBulk, 77, NodeId(1), NodeId(2), "host", 7000, 17000, 5, 6};
+  inputs.push_back('\0' + server::BoundProofs("binding").Greet(hello, {&secret, 1}));
   for (uint64_t seed = 0; seed < 10; ++seed) inputs.push_back("\2" + Random(seed, 400));
   return inputs;
 }

@@ -9,7 +9,7 @@ kvorum_test(server_test
     founding_test.cc membership_test.cc startup_test.cc group_test.cc
     io_threads_test.cc local_commands_test.cc
     local_networks_test.cc log_lines_test.cc machine_memory_test.cc
-    monitor_test.cc old_data_test.cc peer_handshake_test.cc peer_place_test.cc
+    monitor_test.cc old_data_test.cc peer_place_test.cc peer_trust_test.cc
     peer_channel_test.cc peer_wire_test.cc pipeline_test.cc profiler_test.cc pubsub_test.cc
     reactor_watch_test.cc reading_scripts_test.cc
     redis_config_test.cc script_test.cc secrets_test.cc sentinel_test.cc time_test.cc

@@ -32,12 +32,10 @@ inline Result<PeerContexts::Shared> ContextsFrom(const PemPair& issuer, bool ver
   return PeerContexts::From({settings, settings}, files, files, verifies);
 }
 
-inline PeerChannel::Options NewRelease(PeerTls mode = PeerTls::kPrefer) {
+inline PeerChannel::Options PairOptions(PeerTls mode = PeerTls::kRequire) {
   static const PeerContexts::Shared contexts = ContextsFrom(ClusterCa()).value();
   return {{kPairSecret}, mode, contexts};
 }
-
-inline PeerChannel::Options OldRelease() { return {{kPairSecret}, PeerTls::kPrefer, nullptr}; }
 
 inline Hello PairHello(LinkKind kind = LinkKind::kBulk) {
   const bool stays = kind != LinkKind::kKnock && kind != LinkKind::kQuestion;
@@ -60,8 +58,8 @@ struct ChannelEnd {
   }
 
   PeerChannel channel;
-  PeerChannel::Options options = NewRelease();  // for a renewal
-  LinkVerdict verdict = LinkVerdict::kWelcome;  // that a listener gives
+  PeerChannel::Options options = PairOptions();  // for a renewal
+  LinkVerdict verdict = LinkVerdict::kWelcome;   // that a listener gives
   std::vector<std::string> bodies{};
 };
 
@@ -97,9 +95,9 @@ struct ChannelPair {
 struct Impostor {
   explicit Impostor(PeerSession::Role role)
       : victim{role == PeerSession::Role::kDialler
-                   ? PeerChannel(NewRelease(PeerTls::kVerify))
-                   : PeerChannel(NewRelease(PeerTls::kVerify), PairHello())},
-        tls(*NewRelease().contexts, role, /*verifies=*/false) {
+                   ? PeerChannel(PairOptions(PeerTls::kVerify))
+                   : PeerChannel(PairOptions(PeerTls::kVerify), PairHello())},
+        tls(*PairOptions().contexts, role, /*verifies=*/false) {
     for (bool is_finished = false; !is_finished;) {
       unread += victim.channel.TakeOutput();
       std::string_view in = unread;

@@ -10,7 +10,6 @@
 #include "server/commands/families.h"
 #include "store/command/opcode.h"
 #include "tests/server/node_fixture.h"
-#include "tests/server/sealed_frames.h"
 #include "tests/server/three_nodes.h"
 
 namespace kvorum::server {
@@ -181,22 +180,6 @@ TEST(FeatureLevel, IsShown) {
             std::string::npos);
   EXPECT_NE(Ask(group, leader, "RAFT NODES").find("$17\r\nfeature_level_max\r\n" + newest),
             std::string::npos);
-}
-
-TEST(FeatureLevel, IsToldInAFrameOfItsOwn) {
-  std::string bytes;
-  FrameSeal out({});
-  FrameSeal in({});
-  EncodeFrame(FeatureAbility{2}, out, bytes);
-  PeerMessage message;
-  size_t size = 0;
-  std::string why;
-  ASSERT_EQ(DecodeFrame(bytes, {}, in, &message, &size, &why), FrameState::kReady);
-  EXPECT_EQ(std::get<FeatureAbility>(message).level, 2);
-  bytes.clear();
-  EncodeFrame(ForwardClose{77}, out, bytes);
-  ASSERT_EQ(DecodeFrame(bytes, {}, in, &message, &size, &why), FrameState::kReady);
-  EXPECT_EQ(std::get<ForwardClose>(message).client, 77U);
 }
 
 class BelowNewCommands : public ThreeNodes {

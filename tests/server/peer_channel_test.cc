@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Peer links in memory: the choice of the protocol, certificates, and attacks on the handshake.
+// Peer links in memory: the start of TLS, certificates, and attacks on the handshake.
 #include "server/net/peer_channel.h"
 
 #include <gtest/gtest.h>
@@ -19,18 +19,12 @@ namespace {
 
 using Bodies = std::vector<std::string>;
 
-// Nothing: a release without TLS.
-constexpr std::optional<PeerTls> kAllModes[] = {std::nullopt, PeerTls::kPrefer, PeerTls::kRequire,
-                                                PeerTls::kVerify};
+constexpr PeerTls kAllModes[] = {PeerTls::kRequire, PeerTls::kVerify};
 
-PeerChannel::Options InMode(std::optional<PeerTls> mode, Bodies secrets = {kPairSecret}) {
-  PeerChannel::Options options = mode ? NewRelease(*mode) : OldRelease();
+PeerChannel::Options InMode(PeerTls mode, Bodies secrets = {kPairSecret}) {
+  PeerChannel::Options options = PairOptions(mode);
   options.secrets = std::move(secrets);
   return options;
-}
-
-bool AreCompatible(std::optional<PeerTls> a, std::optional<PeerTls> b) {
-  return (a && b) || std::max(a, b) <= PeerTls::kPrefer;
 }
 
 void ExpectFault(const ChannelEnd& end, std::string_view part) {
@@ -46,19 +40,12 @@ void ExpectFramesPass(ChannelPair& link, size_t piece = SIZE_MAX) {
   EXPECT_EQ(std::exchange(link.dialler.bodies, {}), Bodies{"reply"});
 }
 
-TEST(PeerChannel, EachPairOfModesGetsTheBestProtocolByteByByte) {
+TEST(PeerChannel, EachPairOfModesLinksByteByByte) {
   for (const auto dials : kAllModes) {
     for (const auto listens : kAllModes) {
       for (uint8_t kind = 1; kind <= 5; ++kind) {
         ChannelPair link(InMode(dials), InMode(listens), LinkKind{kind});
-        ASSERT_EQ(link.Connect(1), AreCompatible(dials, listens));
-        if (!AreCompatible(dials, listens)) {
-          ExpectFault(link.dialler, dials ? "its release has no TLS" : "protocol version 5");
-          continue;
-        }
-        const LinkCipher best = dials && listens ? LinkCipher::kTls : LinkCipher::kVersion4;
-        EXPECT_EQ(link.dialler.channel.protection().cipher, best);
-        EXPECT_EQ(link.listener.channel.protection().cipher, best);
+        ASSERT_TRUE(link.Connect(1));
         EXPECT_EQ(link.listener.channel.hello().kind, LinkKind{kind});
         ExpectFramesPass(link, 1);
       }
@@ -77,7 +64,6 @@ TEST(PeerChannel, ALinkNeedsACommonSecret) {
       {{"old"}, {""}, std::nullopt}};
   for (const auto dials : kAllModes) {
     for (const auto listens : kAllModes) {
-      if (!AreCompatible(dials, listens)) continue;
       for (const auto& [offered, known, proved] : cases) {
         ChannelPair link(InMode(dials, offered), InMode(listens, known));
         EXPECT_EQ(link.Connect(), proved.has_value());
@@ -91,7 +77,7 @@ TEST(PeerChannel, ALinkNeedsACommonSecret) {
 
 TEST(PeerChannel, TheDiallerLearnsWhyItIsRefused) {
   for (const LinkVerdict verdict : {LinkVerdict::kRefused, LinkVerdict::kYouWereRemoved}) {
-    ChannelPair link(NewRelease(), NewRelease());
+    ChannelPair link(PairOptions(), PairOptions());
     link.listener.verdict = verdict;
     EXPECT_FALSE(link.Connect());
     EXPECT_EQ(link.dialler.channel.verdict(), verdict);
@@ -99,20 +85,34 @@ TEST(PeerChannel, TheDiallerLearnsWhyItIsRefused) {
 }
 
 TEST(PeerChannel, TheAnnouncementMayCrossASlowClientHello) {
-  ChannelPair link(NewRelease(PeerTls::kRequire), NewRelease(PeerTls::kRequire));
+  ChannelPair link(PairOptions(PeerTls::kRequire), PairOptions(PeerTls::kRequire));
   EXPECT_EQ(link.listener.channel.Output(), "");
   link.listener.channel.AnnounceTls();
   EXPECT_EQ(link.listener.channel.Output(), "KVRM\5" + std::string(33, '\0'));
   EXPECT_TRUE(link.Connect());
 }
 
-TEST(PeerChannel, AClearedMarkDoesNotDowngradeTheLink) {
-  ChannelPair link(NewRelease(), NewRelease());
-  std::string challenge = link.listener.channel.TakeOutput();
-  challenge.back() &= 0x7f;
-  link.dialler.Receive(challenge);
-  EXPECT_FALSE(link.Connect());
-  EXPECT_FALSE(link.listener.channel.is_proved());
+std::string ChallengeOfVersion4(char last) { return "KVRM\4" + std::string(32, '\0') + last; }
+
+TEST(PeerChannel, TheDiallerSkipsAChallengeThatOffersTls) {
+  ChannelPair link(PairOptions(), PairOptions());
+  link.dialler.ReceiveInPieces(ChallengeOfVersion4('\x80'), 1);
+  ASSERT_TRUE(link.Connect());
+  ExpectFramesPass(link);
+}
+
+TEST(PeerChannel, AListenerWithoutTlsGetsNoProof) {
+  const std::pair<std::string, std::string> cases[] = {
+      {ChallengeOfVersion4('\x7f'), "upgrade it to 0.8.0 first"},
+      {"KVRM\6" + std::string(33, '\0'), "protocol version 6, this node speaks 5"},
+      {std::string(38, 'K'), "wrong magic number"}};
+  for (const auto& [bytes, fault] : cases) {
+    ChannelPair link(PairOptions(), PairOptions());
+    link.dialler.channel.TakeOutput();
+    link.dialler.Receive(bytes);
+    ExpectFault(link.dialler, fault);
+    EXPECT_EQ(link.dialler.channel.Output(), "");
+  }
 }
 
 TEST(PeerChannel, OnlyVerifyRefusesACertificateAndAtBothEnds) {
@@ -121,7 +121,7 @@ TEST(PeerChannel, OnlyVerifyRefusesACertificateAndAtBothEnds) {
     const PeerChannel::Options other{{kPairSecret}, PeerTls::kRequire, untrusted};
     for (const bool dials : {false, true}) {
       for (const PeerTls mode : {PeerTls::kRequire, PeerTls::kVerify}) {
-        ChannelPair link(dials ? NewRelease(mode) : other, dials ? other : NewRelease(mode));
+        ChannelPair link(dials ? PairOptions(mode) : other, dials ? other : PairOptions(mode));
         EXPECT_EQ(link.Connect(), mode == PeerTls::kRequire);
         const ChannelEnd& checker = dials ? link.dialler : link.listener;
         EXPECT_EQ(checker.channel.protection().ca, "");
@@ -134,10 +134,10 @@ TEST(PeerChannel, OnlyVerifyRefusesACertificateAndAtBothEnds) {
 }
 
 TEST(PeerChannel, ValidCertificatesAreNotedWithoutVerify) {
-  ChannelPair link(NewRelease(), NewRelease());
+  ChannelPair link(PairOptions(), PairOptions());
   ASSERT_TRUE(link.Connect());
-  EXPECT_TRUE(NewRelease().contexts->cas.contains(link.dialler.channel.protection().ca));
-  EXPECT_TRUE(NewRelease().contexts->cas.contains(link.listener.channel.protection().ca));
+  EXPECT_TRUE(PairOptions().contexts->cas.contains(link.dialler.channel.protection().ca));
+  EXPECT_TRUE(PairOptions().contexts->cas.contains(link.listener.channel.protection().ca));
 }
 
 TEST(PeerChannel, VerifyNeedsAnOwnCertificateThatPeersWouldAccept) {
@@ -210,7 +210,7 @@ TEST(PeerChannel, OtherTlsClientsAreRefused) {
     SSL_set_connect_state(client.ssl());
     SSL_set_alpn_protos(client.ssl(), reinterpret_cast<const unsigned char*>(alpn.data()),
                         static_cast<unsigned>(alpn.size()));
-    ChannelEnd listener{PeerChannel(NewRelease(PeerTls::kRequire))};
+    ChannelEnd listener{PeerChannel(PairOptions(PeerTls::kRequire))};
     for (int flight = 0; flight < 2; ++flight) {
       const std::string received = listener.channel.TakeOutput();
       std::string_view in = received;
@@ -226,7 +226,7 @@ TEST(PeerChannel, OtherProtocolsGetTheMagicNumberAndNothingElse) {
   for (const auto mode : kAllModes) {
     ChannelEnd listener{PeerChannel(InMode(mode))};
     listener.Receive("GET / HTTP/1.1\r\n\r\n");
-    ExpectFault(listener, mode > PeerTls::kPrefer ? "does not speak TLS" : "wrong magic number");
+    ExpectFault(listener, "does not speak TLS");
     EXPECT_TRUE(listener.channel.Output().starts_with("KVRM"));
     EXPECT_EQ(listener.channel.Output().size(), 38U);
   }
@@ -234,7 +234,7 @@ TEST(PeerChannel, OtherProtocolsGetTheMagicNumberAndNothingElse) {
 
 TEST(PeerChannel, AStrangerCannotSendMoreThan64KiB) {
   using namespace std::string_literals;
-  ChannelEnd listener{PeerChannel(NewRelease())};
+  ChannelEnd listener{PeerChannel(PairOptions())};
   // The beginning of a ClientHello of 128 KiB, and then records of 16 KiB.
   listener.Receive("\x16\3\1\0\4\1\2\0\0"s);
   for (int records = 0; records < 4; ++records) {
@@ -246,7 +246,7 @@ TEST(PeerChannel, AStrangerCannotSendMoreThan64KiB) {
 
 TEST(PeerChannel, ARenewalProvesTheNewSecretAndLosesNoFrame) {
   for (const int askers : {1, 2, 3}) {
-    ChannelPair link(NewRelease(), NewRelease());
+    ChannelPair link(PairOptions(), PairOptions());
     ASSERT_TRUE(link.Connect());
     const std::array ends = {&link.dialler, &link.listener};
     Bodies sent;
@@ -270,7 +270,7 @@ TEST(PeerChannel, ARenewalProvesTheNewSecretAndLosesNoFrame) {
 
 TEST(PeerChannel, ARenewalEncryptsABacklogOnlyAsTheSocketTakesIt) {
   for (const bool dials : {false, true}) {
-    ChannelPair link(NewRelease(), NewRelease());
+    ChannelPair link(PairOptions(), PairOptions());
     ASSERT_TRUE(link.Connect());
     ChannelEnd& busy = dials ? link.dialler : link.listener;
     ChannelEnd& other = dials ? link.listener : link.dialler;
@@ -286,15 +286,15 @@ TEST(PeerChannel, ARenewalEncryptsABacklogOnlyAsTheSocketTakesIt) {
 }
 
 TEST(PeerChannel, NothingMayFollowARenewalMarkBeforeItsAnswer) {
-  ChannelPair link(NewRelease(), NewRelease());
+  ChannelPair link(PairOptions(), PairOptions());
   ASSERT_TRUE(link.Connect() && link.dialler.channel.RequestRenewal());
   link.listener.Receive(link.dialler.channel.TakeOutput() + "\x16");
   ExpectFault(link.listener, "too many bytes");
 }
 
 TEST(PeerChannel, ARenewalEndsALinkThatHasOnlyTheOldCredentials) {
-  const PeerChannel::Options old{{kPairSecret}, PeerTls::kPrefer, PeerContexts::SelfSigned()};
-  for (const auto& now : {InMode(PeerTls::kPrefer, {"new"}), InMode(PeerTls::kVerify)}) {
+  const PeerChannel::Options old{{kPairSecret}, PeerTls::kRequire, PeerContexts::SelfSigned()};
+  for (const auto& now : {InMode(PeerTls::kRequire, {"new"}), InMode(PeerTls::kVerify)}) {
     for (const bool dials : {false, true}) {
       ChannelPair link(old, old);
       ASSERT_TRUE(link.Connect());
@@ -309,11 +309,11 @@ TEST(PeerChannel, ARenewalEndsALinkThatHasOnlyTheOldCredentials) {
 }
 
 TEST(PeerChannel, AnotherMembersLinkCannotTakeOverARenewal) {
-  ChannelPair link(NewRelease(), NewRelease());
+  ChannelPair link(PairOptions(), PairOptions());
   ASSERT_TRUE(link.Connect() && link.dialler.channel.RequestRenewal());
   link.listener.Receive(link.dialler.channel.TakeOutput());
   link.listener.channel.TakeOutput();
-  ChannelEnd other{PeerChannel(NewRelease(PeerTls::kRequire), PairHello())};
+  ChannelEnd other{PeerChannel(PairOptions(PeerTls::kRequire), PairHello())};
   for (int flight = 0; flight < 2; ++flight) {
     other.Receive(link.listener.channel.TakeOutput());
     link.listener.Receive(other.channel.TakeOutput());
@@ -324,9 +324,9 @@ TEST(PeerChannel, AnotherMembersLinkCannotTakeOverARenewal) {
 // The heartbeat thread never reads, so its link must get nothing after the verdict.
 TEST(PeerChannel, KeysAreUpdatedWithoutAnAnswer) {
   constexpr size_t kRecordBytes = 22 + 4 + 1;
-  PeerChannel::Options options = NewRelease();
+  PeerChannel::Options options = PairOptions();
   options.records_per_key = 3;
-  ChannelPair link(options, NewRelease());
+  ChannelPair link(options, PairOptions());
   ASSERT_TRUE(link.Connect());
   int updates = 0;
   for (int i = 0; i < 300; ++i) {
@@ -342,7 +342,7 @@ TEST(PeerChannel, KeysAreUpdatedWithoutAnAnswer) {
 }
 
 TEST(PeerChannel, SmallFramesShareARecordAndLargeOnesAreEncryptedInSteps) {
-  ChannelPair link(NewRelease(), NewRelease());
+  ChannelPair link(PairOptions(), PairOptions());
   ASSERT_TRUE(link.Connect());
   PeerChannel& channel = link.dialler.channel;
   for (int i = 0; i < 100; ++i) channel.SendBody("x");
@@ -354,7 +354,7 @@ TEST(PeerChannel, SmallFramesShareARecordAndLargeOnesAreEncryptedInSteps) {
 
 TEST(PeerChannel, AFlippedBitEndsTheLinkOrLeavesItsRecordIncomplete) {
   for (size_t at = 0; at < 27; ++at) {
-    ChannelPair link(NewRelease(), NewRelease());
+    ChannelPair link(PairOptions(), PairOptions());
     ASSERT_TRUE(link.Connect());
     const PeerChannel& listener = link.listener.channel;
     EXPECT_EQ(listener.partial_record(), 0U);

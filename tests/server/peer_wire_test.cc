@@ -11,12 +11,12 @@
 
 #include "base/rng.h"
 #include "raft/limits.h"
+#include "server/net/peer_codec.h"
 #include "server/net/peer_frame.h"
 #include "server/net/peer_queue.h"
 #include "store/command/opcode.h"
 #include "store/entry/envelope.h"
 #include "tests/server/channel_pair.h"
-#include "tests/server/sealed_frames.h"
 
 namespace kvorum::server {
 namespace {
@@ -49,14 +49,10 @@ std::vector<PeerMessage> Messages(Rng& rng) {
   return messages;
 }
 
-constexpr LinkKey kKey{{1, 2, 3}, true};
-constexpr LinkKey kClearKey{{1, 2, 3}, false};
-
-std::string Frames(const std::vector<PeerMessage>& messages, const LinkKey& key = kKey) {
-  FrameSeal seal(key);
-  std::string bytes;
-  for (const PeerMessage& message : messages) EncodeFrame(message, seal, bytes);
-  return bytes;
+std::string BodyOf(const PeerMessage& message) {
+  std::string body;
+  EncodeMessage(message, body);
+  return body;
 }
 
 TEST(PeerWire, AQueueGivesTheBytesOfItsMessagesInOrder) {
@@ -69,9 +65,7 @@ TEST(PeerWire, AQueueGivesTheBytesOfItsMessagesInOrder) {
     size_t next = 0;
     while (next < messages.size() || queue.bytes() > 0) {
       if (next < messages.size() && (queue.bytes() == 0 || rng.Below(2) == 0)) {
-        std::string body;
-        EncodeMessage(messages[next], body);
-        frames += PlainFrame(body);
+        frames += PlainFrame(BodyOf(messages[next]));
         queue.Push(messages[next++]);
         continue;
       }
@@ -103,20 +97,11 @@ TEST(PeerWire, ALargePayloadIsEncryptedFromWhereItLies) {
 
 // Without its last byte, the body is no message.
 void ExpectBytes(const PeerMessage& message, const std::string& body) {
-  for (const size_t cut : {0, 1}) {
-    FrameSeal writer(kKey);
-    FrameSeal reader(kKey);
-    const std::string frame = SealedFrame(body.substr(0, body.size() - cut), writer);
-    std::string stream = frame;
-    PeerMessage read;
-    size_t size = 0;
-    std::string why;
-    EXPECT_EQ(DecodeFrame(stream, {}, reader, &read, &size, &why),
-              cut == 0 ? FrameState::kReady : FrameState::kBroken);
-    if (cut > 0) continue;
-    EXPECT_EQ(Frames({message}), frame);
-    EXPECT_EQ(Frames({read}), frame);
-  }
+  PeerMessage read;
+  EXPECT_FALSE(DecodeMessage(body.substr(0, body.size() - 1), {}, &read));
+  ASSERT_TRUE(DecodeMessage(body, {}, &read));
+  EXPECT_EQ(BodyOf(message), body);
+  EXPECT_EQ(BodyOf(read), body);
 }
 
 TEST(PeerWire, MessagesHaveTheseBytes) {
@@ -217,7 +202,7 @@ TEST(PeerWire, AChannelTakesMessagesHoweverTheyArrive) {
   Rng rng(21);
   for (int round = 0; round < 20; ++round) {
     const std::vector<PeerMessage> messages = Messages(rng);
-    ChannelPair link(round % 2 == 0 ? OldRelease() : NewRelease(), NewRelease());
+    ChannelPair link(PairOptions(), PairOptions());
     ASSERT_TRUE(link.Connect());
     PeerChannel& sender = link.dialler.channel;
     PeerChannel& receiver = link.listener.channel;
@@ -237,100 +222,9 @@ TEST(PeerWire, AChannelTakesMessagesHoweverTheyArrive) {
       ASSERT_TRUE(input.empty()) << receiver.fault();
       sender.Sent(sent);
     }
-    ASSERT_TRUE(Frames(arrived) == Frames(messages)) << "round " << round;
+    ASSERT_TRUE(std::ranges::equal(arrived, messages, {}, BodyOf, BodyOf)) << "round " << round;
     EXPECT_GT(shared, 0U);
   }
-}
-
-std::string OneFrame() { return Frames({raft::Message(raft::Heartbeat{.term = Term(3)})}); }
-
-size_t FrameBytes(std::string_view stream) {
-  std::string bytes(stream);
-  FrameSeal seal(kKey);
-  std::string_view body;
-  size_t size = 0;
-  std::string why;
-  OpenFrame(bytes, seal, &body, &size, &why);
-  return size;
-}
-
-TEST(PeerWire, AFrameThatIsTooLargeHasNoSize) {
-  const std::string frame = OneFrame();
-  EXPECT_EQ(FrameBytes(frame), frame.size());
-  EXPECT_EQ(FrameBytes(std::string_view(frame).substr(0, 7)), 0U);
-  EXPECT_EQ(FrameBytes("\xff\xff\xff\xff...."), 0U);
-}
-
-// With a length that became larger, the listener would wait for bytes that never come.
-TEST(PeerWire, AFlippedBitIsNoticedAtOnce) {
-  const std::string frame = OneFrame();
-  for (size_t bit = 0; bit < 8 * frame.size(); ++bit) {
-    std::string damaged = frame;
-    damaged[bit / 8] = static_cast<char>(damaged[bit / 8] ^ (1 << bit % 8));
-    FrameSeal seal(kKey);
-    PeerMessage message;
-    size_t size = 0;
-    std::string why;
-    ASSERT_EQ(DecodeFrame(damaged, {}, seal, &message, &size, &why), FrameState::kBroken)
-        << "bit " << bit;
-  }
-}
-
-// An older release knows only the empty message, so that is what it must get.
-TEST(PeerWire, ABusyNodeSaysMoreOnlyAsALeader) {
-  const auto body = [](const Busy& busy) {
-    return Frames({busy}, kClearKey).substr(8, Frames({busy}).size() - 8 - FrameSeal::kTagBytes);
-  };
-  EXPECT_EQ(body({}), "\x07");
-  EXPECT_EQ(body({Term(3), Index(9)}), std::string("\x0a\3\0\0\0\0\0\0\0\x09\0\0\0\0\0\0\0", 17));
-  for (const Busy& busy : {Busy{}, Busy{Term(3), Index(9)}}) {
-    FrameSeal seal(kKey);
-    PeerMessage message;
-    size_t size = 0;
-    std::string why;
-    std::string frame = Frames({busy});
-    ASSERT_EQ(DecodeFrame(frame, {}, seal, &message, &size, &why), FrameState::kReady);
-    EXPECT_EQ(std::get<Busy>(message).term, busy.term);
-    EXPECT_EQ(std::get<Busy>(message).commit, busy.commit);
-  }
-}
-
-TEST(PeerWire, BothEndsChangeTheKeyAfterTheSameBytes) {
-  const std::string text(40, 'x');
-  FrameSeal sender(kKey, 100);
-  FrameSeal receiver(kKey, 100);
-  FrameSeal unchanged(kKey);
-  for (int i = 0; i < 10; ++i) {
-    std::string frame = SealedFrame(text, sender);
-    EXPECT_EQ(frame.find(text), std::string::npos);
-    EXPECT_EQ(frame == SealedFrame(text, unchanged), i < 3);
-    std::string_view body;
-    size_t size = 0;
-    std::string why;
-    ASSERT_EQ(OpenFrame(frame, receiver, &body, &size, &why), FrameState::kReady);
-    EXPECT_EQ(body, text);
-  }
-}
-
-TEST(PeerWire, OnlyTheNextFrameOfThisLinkIsTaken) {
-  const std::string frame = OneFrame();
-  const std::string two = Frames({raft::Message(raft::Heartbeat{.term = Term(3)}),
-                                  raft::Message(raft::Heartbeat{.term = Term(4)})});
-  PeerMessage message;
-  size_t size = 0;
-  std::string why;
-  const auto take = [&](FrameSeal& seal, std::string_view bytes) {
-    std::string copy(bytes);
-    return DecodeFrame(copy, {}, seal, &message, &size, &why);
-  };
-  FrameSeal seal(kKey);
-  EXPECT_EQ(take(seal, frame), FrameState::kReady);
-  EXPECT_EQ(take(seal, frame), FrameState::kBroken) << "the same once more";
-  FrameSeal behind(kKey);
-  EXPECT_EQ(take(behind, std::string_view(two).substr(frame.size())), FrameState::kBroken)
-      << "one was left out";
-  FrameSeal other(LinkKey{{3, 2, 1}, true});
-  EXPECT_EQ(take(other, frame), FrameState::kBroken) << "another link's";
 }
 
 }  // namespace

@@ -37,7 +37,7 @@ struct Hello {
 };
 
 enum class LinkVerdict : uint8_t {
-  kWelcome = 'W',         // travels as 'E' on an encrypted link of version 4
+  kWelcome = 'W',
   kYouWereRemoved = 'R',  // the dialler was removed from the cluster
   kRefused = 'N',         // the listener's log says why
   kStranger =

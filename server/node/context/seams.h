@@ -107,8 +107,6 @@ class Host {
   // Reads the certificates of these settings, and puts both in force. After an error the old ones
   // stay.
   virtual Status UseTls(const NodeTls& /*settings*/, PeerTls /*mode*/) { return Status::Ok(); }
-  // A peer that has a link without TLS with this node, or 0.
-  [[nodiscard]] virtual NodeId PeerWithoutTls() const { return {}; }
   [[nodiscard]] virtual TlsFacts TlsInForce() const { return {}; }
   // `done` runs once, in a later turn. A host without a network never answers.
   virtual void CallOutside(OutsideCall&& /*call*/,
