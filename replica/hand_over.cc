@@ -25,7 +25,8 @@ constexpr Micros kWorkedPerHeartbeat = 8;
 
 // A leader's slowness needs the stronger evidence of LeaderHealth.
 raft::Fitness HandOver::JudgeFitness() {
-  const bool is_slow = IsStarved() || member_.now.boot_us < sick_until_;
+  const bool is_slow =
+      IsStarved() || member_.now.boot_us < sick_until_ || !member_.machine.meets_minimum();
   if (disk_.full()) return raft::Fitness::kFull;
   return is_slow && !member_.core.IsLeader() ? raft::Fitness::kSlow : raft::Fitness::kFit;
 }
@@ -170,7 +171,8 @@ void HandOver::BeginIfWished() {
   const Space shard = space_.certain();
   if (shard <= (is_full ? space_.CertainOf(member_.core.id()) : Space::kNone)) return;
   NodeId best;
-  std::pair most(raft::Fitness::kFit, member_.options.raft.priority);
+  std::pair most(raft::Fitness::kFit,
+                 member_.machine.meets_minimum() ? member_.options.raft.priority : uint8_t{0});
   for (const NodeId id : member_.core.voters()) {
     const raft::Progress* progress = member_.core.ProgressOf(id);
     // A follower of unknown fitness may be full, too.

@@ -71,14 +71,14 @@ void Member::BeginTurn(Now now) {
 
 void Member::EndTurn() {
   retention_.Evict();
-  MaybeRaiseFeature();
+  if (Leads() && KnowsFeatureLevel()) features_.ProposeIfDue(log_time());
   divider_.DecideIfDue();
   ProposePulse();
   space_.Tend();
   majority_room_.Tend();
   if (replays() && core_.IsReadyLeader()) hand_over_.BeginIfReplayIsLong();
-  if (Serves()) hand_over_.BeginIfSick();
-  if (Serves()) hand_over_.BeginIfWished();
+  if (Leads()) hand_over_.BeginIfSick();
+  if (Leads()) hand_over_.BeginIfWished();
   reads_.AnswerFollowers();
   CarryOut();
   if (reads_.AskLeader(time_.overdue_met())) time_.set_overdue_met(false);
@@ -103,6 +103,7 @@ void Member::EndTurn() {
 
 void Member::ProposePulse() {
   using Pulses = TimeKeeper::Pulses;
+  if (!machine_.meets_minimum()) return time_.AllowPulses(Pulses::kNone);
   if (disk_room_.exhausted()) {
     time_.AllowPulses(FitsIntoLogFiles(context_, 0) ? Pulses::kForReads : Pulses::kNone);
   } else {
@@ -307,35 +308,7 @@ void Member::TellThatItIsBusy() {
 // ---- the feature level ------------------------------------------------------------------------
 
 void Member::PeerCan(NodeId peer, store::FeatureLevel level) {
-  if (core_.IsLeader()) features_.Told(peer, level, now_.boot_us);
-}
-
-std::optional<store::FeatureLevel> Member::FeatureOf(NodeId member) const {
-  if (member == core_.id()) return options_.feature_can;
-  return features_.Of(member, now_.boot_us);
-}
-
-store::FeatureLevel Member::FeatureDemanded() const {
-  const store::FeatureLevel level = machine_.feature_level();
-  return raise_ > machine_.applied() ? std::max(level, raised_to_) : level;
-}
-
-// The raise stands behind the configuration in force. If that is not committed in the end and is
-// undone, the raise is undone with it.
-void Member::MaybeRaiseFeature() {
-  if (!Serves() || !KnowsFeatureLevel() || raise_ > machine_.applied()) return;
-  if (options_.feature_can <= machine_.feature_level()) return;
-  const std::optional<store::FeatureLevel> common =
-      features_.Common(core_.configuration(), core_.id(), options_.feature_can, now_.boot_us);
-  if (!common || *common <= machine_.feature_level()) return;
-  const raft::ProposeResult result =
-      core_.Propose(Payload(store::EncodeFeatureRaise(*common, log_time(), options_.raft.seed)));
-  if (const auto* at = std::get_if<raft::Proposed>(&result)) {
-    raise_ = at->index;
-    raised_to_ = *common;
-    context_.Tell("feature-level-proposed",
-                  {{"level", uint64_t{*common}}, {"index", at->index.value()}});
-  }
+  if (core_.IsLeader()) features_.Told(peer, level);
 }
 
 void Member::NoticeFeature() {
@@ -508,9 +481,8 @@ void Member::NoticeLeadership() {
   seen_leader_ = core_.leader();
   seen_serves_ = serves;
   if (!core_.IsLeader()) streams_.Clear();
-  if (!core_.IsLeader()) features_.Clear();
   if (reads_died) {
-    raise_ = Index();  // this proposal may never be committed
+    features_.Abandon();
     time_.ForgetPulse();
     reads_.LoseAll();
   }

@@ -179,10 +179,12 @@ class Member {
   [[nodiscard]] const raft::Core& core() const { return core_; }
   [[nodiscard]] const MemberStats& stats() const { return stats_; }
   [[nodiscard]] Now now() const { return now_; }
-  // This member leads, an entry of its term is committed, and it serves reads and writes.
-  [[nodiscard]] bool Serves() const {
+  // This member is the leader, an entry of its term is committed, and it is not handing over.
+  [[nodiscard]] bool Leads() const {
     return core_.IsReadyLeader() && !core_.IsTransferring() && KnowsTime();
   }
+  // It also serves reads and writes.
+  [[nodiscard]] bool Serves() const { return Leads() && machine_.meets_minimum(); }
   [[nodiscard]] const Lag& lag() const { return lag_; }
   // This member will apply the leader's next entry soon, and not from a snapshot.
   [[nodiscard]] bool KeepsUp() const;
@@ -201,9 +203,11 @@ class Member {
   // that an older leader proposed.
   [[nodiscard]] bool KnowsFeatureLevel() const { return applied_term_ == core_.term(); }
   // The level in force, or the one that this leader has proposed.
-  [[nodiscard]] store::FeatureLevel FeatureDemanded() const;
+  [[nodiscard]] store::FeatureLevel FeatureDemanded() const { return features_.Demanded(); }
   // Leader only. Nothing: the member has not told it lately.
-  [[nodiscard]] std::optional<store::FeatureLevel> FeatureOf(NodeId member) const;
+  [[nodiscard]] std::optional<store::FeatureLevel> FeatureOf(NodeId member) const {
+    return features_.Of(member);
+  }
   [[nodiscard]] size_t proposals_pending() const { return proposals_.size(); }
   // The last index that the machine has applied. While a snapshot is loaded, it is behind
   // core().applied().
@@ -240,7 +244,6 @@ class Member {
   void ProposePulse();
   void MeasureLag();
   void TellThatItIsBusy();
-  void MaybeRaiseFeature();
   void NoticeFeature();
   [[nodiscard]] LogFacts FactsOfLog() const;
   void TendLog();
@@ -302,10 +305,8 @@ class Member {
   bool halted_ = false;
 
   // The feature level.
-  Index raise_;  // the newest raise of the feature level proposed, to raised_to_
-  store::FeatureLevel raised_to_ = store::kFirstFeatureLevel;
   store::FeatureLevel seen_feature_;
-  FeaturePoll features_;
+  FeaturePoll features_{context_};
 
   // The last message to the clients.
   Term seen_term_;

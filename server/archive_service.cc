@@ -161,8 +161,7 @@ void ArchiveService::Tend() {
                                 2 * (config_.snapshot_log_bytes + node_->machine().StoredBytes()),
                   .leads = member.core().IsLeader(),
                   .timeline = node_->machine().timeline(),
-                  .level_may_rise = node_->machine().feature_level() < store::kTimelineLevel &&
-                                    node_->feature().MayRiseSoon(store::kTimelineLevel)};
+                  .level_may_rise = !node_->machine().meets_minimum()};
   ArchiveWriter::Outcome outcome = desk_->outcome;
   if (desk_->round_began != 0 && now - desk_->round_began > kArchiveHangsUs)
     outcome.status = {StatusCode::kIo, config_.archive_dir + " does not answer"};

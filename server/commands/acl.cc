@@ -7,7 +7,6 @@
 
 #include "server/commands/families.h"
 #include "server/commands/local_call.h"
-#include "server/commands/modules.h"
 #include "server/config/user_files.h"
 #include "server/node/acl/access.h"
 #include "server/node/edits/file_edits.h"
@@ -58,23 +57,8 @@ void SetUser(LocalCall& call) {
   const auto user = store::FindUser(call.node.access().table(), name);
   const bool by_node = name == store::kDefaultUser && user->HasPassword(store::kNodePassword);
   const std::string own = store::HashPassword(config.requirepass);
-  // Older releases refuse the categories of modules, so they stay out of the log until these are
-  // on.
-  const bool has_modules = call.node.machine().settings().has_modules();
-  const auto names_module = [](std::string_view rule) {
-    return store::WithoutModuleCategories(Hashed(rule), /*keeps_builtin=*/true) !=
-           store::WithoutModuleCategories(Hashed(rule));
-  };
-  if (has_modules && std::ranges::any_of(rules, names_module) && !OtherShardsKnowModules(call.node))
-    return call.reply.Error("ERR rules with @json or @bloom need Kvorum 0.8.0 in all shards");
   for (const std::string_view rule : rules) {
-    // An older release would refuse the entry that newer ones apply.
-    if (call.node.machine().feature_level() < store::kNewCommandsLevel && !rule.starts_with('>') &&
-        store::LowerCase(rule).find(store::kForeignCategory) != std::string::npos) {
-      return call.reply.Error("ERR rules with @array need feature level " +
-                              std::to_string(store::kNewCommandsLevel));
-    }
-    std::string hashed = store::WithoutModuleCategories(Hashed(rule), has_modules);
+    std::string hashed = store::WithoutModuleCategories(Hashed(rule), /*keeps_builtin=*/true);
     // A new password is added to the one that ACL GETUSER shows here, and that one can be removed.
     if (by_node && hashed == "!" + own)
       argv.insert(argv.end(), {"#" + own, "!" + std::string(store::kNodePassword)});
@@ -150,8 +134,7 @@ void Categories(LocalCall& call) {
   if (!HasAtMostOneArgument(call)) return;
   std::vector<std::string_view> names(std::begin(store::kCategories), std::end(store::kCategories));
   for (const store::GroupRow& group : store::kCommandGroups) {
-    if (!group.module.empty() && call.node.machine().settings().has_modules())
-      names.push_back(group.category.substr(1));
+    if (!group.module.empty()) names.push_back(group.category.substr(1));
   }
   if (call.argv.size() == 3) {
     const std::string category = store::LowerCase(call.argv[2]);
@@ -160,7 +143,7 @@ void Categories(LocalCall& call) {
                               "'");
     }
     names.clear();
-    for (const CommandRow* const row : call.node.shown_commands().rows()) {
+    for (const CommandRow* const row : call.node.commands().rows()) {
       if (store::IsInCategory(*row, category)) names.push_back(row->name);
       for (const CommandRow& below : row->subcommands()) {
         if (store::IsInCategory(below, category)) names.push_back(below.name);
@@ -192,7 +175,7 @@ void DryRun(LocalCall& call) {
   if (user == nullptr)
     return call.reply.Error("ERR User '" + std::string(call.argv[2]) + "' not found");
   const store::Argv argv = call.argv.subspan(3);
-  const CommandRow* const row = call.node.shown_commands().FindFor(argv);
+  const CommandRow* const row = call.node.commands().FindFor(argv);
   if (row == nullptr)
     return call.reply.Error("ERR Command '" + std::string(argv[0]) + "' not found");
   if (!store::CheckArity(*row, argv.size())) return store::ReplyWrongArity(*row, call.reply);

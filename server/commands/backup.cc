@@ -44,7 +44,7 @@ void Mark(LocalCall& call) {
   Node& node = call.node;
   if (node.neighbours().Yields()) return call.reply.Error(kYields);
   replica::Member& member = node.member();
-  if (!member.Serves() || node.ownership().IsChanging() || node.batches().IsHeld() ||
+  if (!member.Leads() || node.ownership().IsChanging() || node.batches().IsHeld() ||
       member.core().configuration().group.Waits())
     return call.reply.Error("TRYAGAIN this node does not lead, or a split or backup is under way");
   const Micros until = node.now().boot_us + ms * 1000;

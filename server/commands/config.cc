@@ -7,7 +7,6 @@
 
 #include "server/commands/families.h"
 #include "server/commands/local_call.h"
-#include "server/commands/modules.h"
 #include "server/config/config_change.h"
 #include "server/config/descriptors.h"
 #include "server/config/directives.h"
@@ -152,25 +151,6 @@ bool FitsFeatureLevel(LocalCall& call, const std::vector<std::string>& words) {
   return row->check(argv, call.node.member().FeatureDemanded(), call.reply);
 }
 
-// False: the error was written.
-bool MayChangeModules(LocalCall& call, const std::vector<std::string>& words) {
-  const bool are_on = call.node.machine().settings().has_modules();
-  for (size_t at = 2; at + 1 < words.size(); at += 2) {
-    const store::SettingRow* const row = store::FindSetting(words[at]);
-    if (row == nullptr || row->level != store::kModulesLevel) continue;
-    if (are_on && row == &store::RowOf(store::Setting::kBuiltinModules) && words[at + 1] == "no") {
-      call.reply.Error(store::kErrModulesAreFinal);
-      return false;
-    }
-    if (are_on || OtherShardsKnowModules(call.node)) continue;
-    call.reply.Error("ERR CONFIG SET failed (possibly related to argument '" + words[at] +
-                     "') - all shards must be up, and must have finished the upgrade to Kvorum "
-                     "0.8.0 or newer");
-    return false;
-  }
-  return true;
-}
-
 void Set(LocalCall& call) {
   if (call.argv.size() % 2 != 0) return store::ReplyWrongArity(call.row, call.reply);
   std::vector<std::pair<std::string_view, std::string_view>> pairs;
@@ -190,7 +170,7 @@ void Set(LocalCall& call) {
   }
   const bool shares_password = SharesPassword(call);
   std::vector<std::string> words = GroupPart(changed, call.argv, shares_password);
-  if (!FitsFeatureLevel(call, words) || !MayChangeModules(call, words)) return;
+  if (!FitsFeatureLevel(call, words)) return;
   if (const std::string fault = RenewTls(call.node, changed, call.argv); !fault.empty()) {
     return call.reply.Error(fault);
   }
@@ -277,7 +257,7 @@ constexpr uint32_t kFlagsAdmin = kFlagsLocal | store::kFlagAdmin;
 constexpr CommandRow kConfigRows[] = {
     {.name = "config|get",
      .arity = -3,
-     .flags = kFlagsAdmin | store::kFlagWhileStarting,
+     .flags = kFlagsAdmin,
      .docs = {"Shows the directives whose names match the patterns, with their values.", "2.0.0",
               "server", "O(N), for N directives."},
      .syntax = "parameter [parameter ...]",

@@ -122,7 +122,7 @@ void WriteHello(LocalCall& call) {
                   : call.node.neighbours().IsMasterFor(kind) ? "master"
                                                              : "replica");
   call.reply.Bulk("modules");
-  ReplyModules(call.node, call.reply);
+  ReplyModules(call.reply);
   if (zone.empty()) return;
   call.reply.Bulk("availability_zone");
   call.reply.Bulk(zone);

@@ -11,6 +11,7 @@
 #include "server/node/capacity/room.h"
 #include "server/node/cluster/auto_members.h"
 #include "server/node/cluster/consistency_watch.h"
+#include "server/node/cluster/feature_teller.h"
 #include "server/node/cluster/liveness.h"
 #include "server/node/cluster/rival_watch.h"
 #include "server/node/session/statistics.h"
@@ -31,6 +32,8 @@ void CheckReadiness(const Node& node, Findings& found) {
                       : core.leader() != NodeId() && node.wire().IsConnected(core.leader());
   if (const std::string_view error = node.neighbours().Retired(); !error.empty()) {
     found.push_back({Problem::kRetired, std::string(error.substr(error.find(' ') + 1))});
+  } else if (std::string why = node.feature().ConversionObstacle(); !why.empty()) {
+    found.push_back({Problem::kUpgradeNeeded, std::move(why)});
   } else if (!reaches_leader || member.unheard()) {
     found.push_back({Problem::kNoLeader, ""});
   } else if (!node.caught_up()) {

@@ -528,8 +528,8 @@ void Tls(const Scene& scene, Lines& lines) {
   add("tls_ca_cert", facts.authority);
 }
 
-void Modules(const Scene& scene, Lines& lines) {
-  for (const store::GroupRow& group : ModulesOf(scene.node)) {
+void Modules(const Scene& /*scene*/, Lines& lines) {
+  for (const store::GroupRow& group : BuiltinModules()) {
     lines.Add("module", "name=" + std::string(group.module) +
                             ",ver=" + std::to_string(group.module_version) +
                             ",api=1,filters=0,usedby=[],using=[],options=[]");
@@ -599,8 +599,6 @@ std::string InfoText(const Node& node, const Session& client,
   Lines lines;
   for (const Section& section : kSections) {
     if (!Wanted(section, sections)) continue;
-    const bool needs_modules = section.write == Modules || section.write == Search;
-    if (needs_modules && !node.machine().settings().has_modules()) continue;
     lines.Title(section.title);
     section.write(scene, lines);
   }

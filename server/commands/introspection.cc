@@ -151,20 +151,20 @@ void WriteEntry(resp::Reply& reply, const CommandRow& row) {
 }
 
 void WriteAll(LocalCall& call) {
-  const auto rows = call.node.shown_commands().rows();
+  const auto rows = call.node.commands().rows();
   call.reply.Array(rows.size());
   for (const CommandRow* row : rows) WriteEntry(call.reply, *row);
 }
 
 void Count(LocalCall& call) {
-  call.reply.Integer(static_cast<int64_t>(call.node.shown_commands().rows().size()));
+  call.reply.Integer(static_cast<int64_t>(call.node.commands().rows().size()));
 }
 
 void Info(LocalCall& call) {
   if (call.argv.size() == 2) return WriteAll(call);
   call.reply.Array(call.argv.size() - 2);
   for (const std::string_view name : call.argv.subspan(2)) {
-    const CommandRow* row = FindRow(call.node.shown_commands(), name);
+    const CommandRow* row = FindRow(call.node.commands(), name);
     if (row == nullptr) {
       call.reply.Null();
     } else {
@@ -234,10 +234,10 @@ void WriteDocs(resp::Reply& reply, const CommandRow& row) {
 void Docs(LocalCall& call) {
   std::vector<const CommandRow*> rows;
   if (call.argv.size() == 2) {
-    rows.assign(call.node.shown_commands().rows().begin(), call.node.shown_commands().rows().end());
+    rows.assign(call.node.commands().rows().begin(), call.node.commands().rows().end());
   }
   for (const std::string_view name : call.argv.subspan(2)) {
-    if (const CommandRow* row = FindRow(call.node.shown_commands(), name)) rows.push_back(row);
+    if (const CommandRow* row = FindRow(call.node.commands(), name)) rows.push_back(row);
   }
   call.reply.Map(rows.size());
   for (const CommandRow* row : rows) WriteDocs(call.reply, *row);
@@ -246,7 +246,7 @@ void Docs(LocalCall& call) {
 template <class Predicate>
 void WriteNamesIf(LocalCall& call, const Predicate& wanted) {
   std::vector<std::string_view> names;
-  for (const CommandRow* row : call.node.shown_commands().rows()) {
+  for (const CommandRow* row : call.node.commands().rows()) {
     if (wanted(*row)) names.push_back(row->name);
     for (const CommandRow& below : row->subcommands()) {
       if (wanted(below)) names.push_back(below.name);
@@ -288,7 +288,7 @@ void ListNames(LocalCall& call) {
 // The row for the request behind COMMAND GETKEYS, and the request's keys.
 const CommandRow* KeysOfRequest(LocalCall& call, store::KeyList& keys) {
   const store::Argv request = call.argv.subspan(2);
-  const CommandRow* const row = call.node.shown_commands().FindFor(request);
+  const CommandRow* const row = call.node.commands().FindFor(request);
   if (row == nullptr) {
     call.reply.Error("ERR Invalid command specified");
     return nullptr;
@@ -385,7 +385,7 @@ static_assert(store::ValidRows(kSubcommands));
 constexpr CommandRow kRows[] = {
     {.name = "command",
      .arity = -1,
-     .flags = kFlags | store::kFlagWhileStarting,
+     .flags = kFlags,
      .docs = {"Describes all commands. Subcommands select or search them.", "2.8.13", "server",
               "O(N), for N commands."},
      .tips = "nondeterministic_output_order",

@@ -3,19 +3,15 @@
 // Client libraries look for JSON and Bloom filters under the names of Redis's modules.
 #pragma once
 
-#include <string_view>
 #include <vector>
 
 #include "resp/reply.h"
-#include "server/node/node.h"
+#include "store/command/command_group.h"
 
 namespace kvorum::server {
 
-// None while builtin-modules is off.
-[[nodiscard]] std::vector<store::GroupRow> ModulesOf(const Node& node);
+[[nodiscard]] std::vector<store::GroupRow> BuiltinModules();
 // For MODULE LIST and HELLO.
-void ReplyModules(const Node& node, resp::Reply& reply);
-// An older shard would ignore the setting, and refuse users with the new ACL categories.
-[[nodiscard]] bool OtherShardsKnowModules(const Node& node);
+void ReplyModules(resp::Reply& reply);
 
 }  // namespace kvorum::server

@@ -114,6 +114,8 @@ void AddMaintenance(Fields& fields, const Node& node) {
   fields.Add("highest_removed_id", removed);
   fields.Add("upgrade_hold", node.feature().hold().level);
   fields.Add("upgrade_serial", node.feature().hold().serial);
+  const std::string obstacle = node.feature().ConversionObstacle();
+  fields.Add("upgrade_needed", obstacle.empty() ? "none" : obstacle);
   fields.Add("last_backup_ms", node.backup_time().Newest());
   fields.AddBool("tls_reload_failed", node.host().TlsInForce().reload_failed);
   const MigrationStatus migration = MigrationStatusOf(node);
@@ -545,7 +547,6 @@ static_assert(store::ValidRows(kSubcommands));
 constexpr CommandRow kRows[] = {
     {.name = "raft",
      .arity = -2,
-     .flags = store::kFlagWhileStarting,
      .docs = {"Inspects and administers the shard's Raft group.", "7.2.0", "raft",
               "That of the subcommand."},
      .subcommand_rows = kSubcommands,

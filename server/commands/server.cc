@@ -138,7 +138,7 @@ void Lolwut(LocalCall& call) {
 }
 
 // Some clients ask whether there are modules.
-void ModuleList(LocalCall& call) { ReplyModules(call.node, call.reply); }
+void ModuleList(LocalCall& call) { ReplyModules(call.reply); }
 
 constexpr uint32_t kFlagsAdmin = kFlagsLocal | store::kFlagAdmin;
 
@@ -197,7 +197,7 @@ constexpr CommandRow kRows[] = {
      .local = Lolwut},
     {.name = "shutdown",
      .arity = -1,
-     .flags = kFlagsAdmin | store::kFlagWhileStarting | store::kFlagNoMulti | store::kFlagAllowBusy,
+     .flags = kFlagsAdmin | store::kFlagNoMulti | store::kFlagAllowBusy,
      .docs = {"Stops this node gracefully. A leader first transfers leadership.", "1.0.0", "server",
               "O(N), for N keys if it takes a snapshot."},
      .syntax = "[NOSAVE | SAVE] [NOW] [FORCE] [SAFE] [FAILOVER] [ABORT]",

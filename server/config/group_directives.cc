@@ -25,6 +25,8 @@ Directive GroupDirective() {
       text.replace(text.size() - kLeastRecentlyModified.size(), std::string::npos, "-lru");
     }
     std::string fault = store::ParseSetting(store::RowOf(kSetting), text, value);
+    if (fault.empty() && kSetting == store::Setting::kBuiltinModules && value == 0)
+      return std::string("it cannot be turned off: JSON, Bloom filters and search are always on");
     if (fault.empty()) config.settings[kAt] = value;
     return fault;
   };

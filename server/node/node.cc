@@ -172,7 +172,7 @@ void Node::EndTurn(Now time) {
   parts_->carrier.Send();
   if (parts_->pause.until() != Pause::kNever) parts_->relay.RecallPops();
   parts_->relay.Send();
-  parts_->feature.Tell();
+  parts_->feature.Tell(parts_->catch_up.AwaitsConversion());
   parts_->blocked.EndExpired();
   parts_->catch_up.Look(parts_->leader.cut_off());
   if (ownership().KnowsRemoteNodes()) parts_->health.Probe();
@@ -486,9 +486,6 @@ void Node::ReadsLost() {
 // ---- parts --------------------------------------------------------------------------------------
 
 const store::CommandIndex& Node::commands() const { return parts_->index; }
-const store::CommandIndex& Node::shown_commands() const {
-  return machine().settings().has_modules() ? parts_->index : parts_->index_without_modules;
-}
 Sessions& Node::sessions() { return parts_->sessions; }
 const Sessions& Node::sessions() const { return parts_->sessions; }
 Statistics& Node::stats() { return parts_->stats; }

@@ -134,8 +134,6 @@ class Node final : public Surroundings, private replica::Clients, private replic
 
   // ---- parts ----------------------------------------------------------------------------------
   [[nodiscard]] const store::CommandIndex& commands() const;
-  // Those that clients may see: without the commands of modules while these are off.
-  [[nodiscard]] const store::CommandIndex& shown_commands() const;
   [[nodiscard]] Sessions& sessions();
   [[nodiscard]] const Sessions& sessions() const;
   [[nodiscard]] Statistics& stats();

@@ -108,7 +108,7 @@ struct Node::Parts {
         link_check(node),
         catch_up(node),
         auto_members(node, neighbours, now.boot_us),
-        feature(node, now.boot_us),
+        feature(node),
         settings(node, batches),
         file_edits(node, index, sessions, inner_clients, groups, catch_up, audit),
         save_points(node, now.boot_us),
@@ -154,7 +154,7 @@ struct Node::Parts {
         pause(node.machine()),
         router(node, node, ownership, stats, sessions, access, neighbours, leader, room, carrier,
                blocked, replies, reads, batches, farewell, budget, waiter_queues, scripts,
-               key_holds),
+               key_holds, feature),
         relay(node, stats, sessions, groups, replies, carrier),
         relay_host(
             node, sessions, access, blocked, gossip,
@@ -173,12 +173,11 @@ struct Node::Parts {
         ownership_changes(node, ownership, sessions, groups, guests, notifications, blocked,
                           replies, reads, carrier),
         dispatcher(node, index, sessions, neighbours, room, notifications, pause, access, reads,
-                   importer, abandoned, feature, file_edits, router, slots, scripts, busy, audit),
+                   importer, abandoned, stats, file_edits, router, slots, scripts, busy, audit),
         input(node, stats, sessions, replies, reads, batches, router, dispatcher, budget),
         busy(node, sessions, access, notifications.watchers(), router, input, budget) {}
 
   store::CommandIndex index;
-  store::CommandIndex index_without_modules = index.WithoutModules();
   Statistics stats;
   AuditLog audit;
   ShardMapCache groups;

@@ -43,7 +43,6 @@ struct Node::PeerHandlers {
   void operator()(const FeatureAbility& ability) {
     if (own_group) node.member_.PeerCan(from, ability.level);
     const bool is_member = own_group && node.member_.core().configuration().Contains(from);
-    if (is_member) parts.feature.OnAbility(from, ability.level);
     if (std::min(ability.level, node.machine().options().level_known) < store::kRejoinLevel) return;
     parts.groups.SetReports(from, true);
     if (!is_member) parts.search.OnQuestion(from, branch);

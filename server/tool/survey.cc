@@ -141,6 +141,7 @@ class Survey {
     node.raft = raft;
     node.info = info.value()[0];
     node.problem = ProblemIn(raft, info.value()[0]);
+    if (node.Has(Problem::kUpgradeNeeded)) node.problem += " (" + raft["upgrade_needed"] + ")";
     if (raft.contains("lag_cause") && raft["lag_cause"] != "none" && !node.Has(Problem::kDiskFull))
       node.problem += " (slow " + raft["lag_cause"] + ")";
     return Status::Ok();

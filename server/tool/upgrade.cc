@@ -11,7 +11,9 @@
 namespace kvorum::server {
 namespace {
 
-bool CanHold(const NodeStatus& node) { return node.raft.contains("upgrade_hold"); }
+bool AwaitsConversion(const ShardStatus& shard) {
+  return shard.Leader() != nullptr && shard.Leader()->Has(Problem::kUpgradeNeeded);
+}
 
 std::string NextSerial(const ClusterJob& job) {
   uint64_t serial = 0;
@@ -20,9 +22,9 @@ std::string NextSerial(const ClusterJob& job) {
   return std::to_string(serial + 1);
 }
 
-Status TellUpgradedNodes(ClusterJob& job, const ShardStatus& shard, const Command& command) {
+Status TellNodes(ClusterJob& job, const ShardStatus& shard, const Command& command) {
   for (const NodeStatus& node : shard.nodes) {
-    const Status status = CanHold(node) ? job.cluster().Ask(node, command).status() : Status::Ok();
+    const Status status = node.Answers() ? job.cluster().Ask(node, command).status() : Status::Ok();
     if (!status.ok()) return Refusal(node.Name() + ": " + status.message());
   }
   return Status::Ok();
@@ -32,7 +34,8 @@ Status TellUpgradedNodes(ClusterJob& job, const ShardStatus& shard, const Comman
 Status DemandKnownLevels(const ClusterJob& job) {
   for (const ShardStatus& shard : job.shards()) {
     if (shard.Leader() == nullptr) return Refusal(shard.Name() + " has no leader");
-    if (shard.Leader()->Number("serves") == 0) return NotYet("the leader of " + shard.Name());
+    if (shard.Leader()->Number("serves") == 0 && !AwaitsConversion(shard))
+      return NotYet("the leader of " + shard.Name());
   }
   return Status::Ok();
 }
@@ -42,13 +45,35 @@ Status BeginUpgradeJob(ClusterJob& job) {
   return status.ok() ? job.Await([&job] { return DemandKnownLevels(job); }) : status;
 }
 
-Status CheckFinalize(const ClusterJob& job) {
-  if (Status status = job.DemandAllNodes(); !status.ok()) return status;
-  const NodeStatus& first = job.shards().front().nodes.front();
+// The upgraded nodes of such a shard would serve no data until the hold ends.
+Status DemandMinimum(ClusterJob& job, const ShardStatus& shard) {
+  const std::string release(store::ReleaseOf(store::kMinimumLevel));
+  if (const uint64_t level = shard.Leader()->Number("feature_level");
+      level < store::kMinimumLevel) {
+    return Refusal(
+        "nothing is held: " + shard.Name() + " has feature level " + std::to_string(level) +
+        ". A rolling upgrade starts from " + release +
+        ": upgrade all nodes to that "
+        "release, and finalize that upgrade with its kvorum-tool. Or stop all nodes: see "
+        "docs/upgrading.md, Upgrade from an older release");
+  }
+  const auto modules = job.TellLeader(shard, {"INFO", "modules"});
+  if (!modules.ok()) return modules.status();
+  if (!AwaitsConversion(shard) && !modules.value().empty() &&
+      modules.value()[0].contains("module:"))
+    return Status::Ok();
+  return Refusal("nothing is held: JSON and search are off in " + shard.Name() +
+                 ", and this release always has them. Remove builtin-modules no from all "
+                 "configuration files, and run: kvorum-tool call CONFIG SET builtin-modules yes");
+}
+
+// A shard that serves no data must not wait for its dead nodes.
+Status CheckFinalize(const ClusterJob& job, bool converts) {
+  if (Status status = converts ? Status::Ok() : job.DemandAllNodes(); !status.ok()) return status;
+  const NodeStatus& first = *job.shards().front().Leader();
   for (const auto& [shard, node] : job.Members()) {
-    if (!CanHold(node))
-      return Refusal(node.Name() + " still runs " + node.version + ": upgrade it first");
-    if (node.Number("feature_level_supported") != first.Number("feature_level_supported"))
+    if (node.Answers() &&
+        node.Number("feature_level_supported") != first.Number("feature_level_supported"))
       return Refusal(first.Name() + " and " + node.Name() +
                      " run different releases: upgrade all nodes first");
   }
@@ -61,17 +86,11 @@ Status HoldUpgrade(const ToolArguments& arguments) {
   ClusterJob job(arguments);
   if (Status status = BeginUpgradeJob(job); !status.ok()) return status;
   for (const ShardStatus& shard : job.shards()) {
-    if (std::ranges::any_of(shard.nodes, CanHold)) continue;
-    return Refusal("nothing is held: no running node of " + shard.Name() +
-                   " has release 0.5.0 or newer. " +
-                   (shard.nodes.size() > 1 ? "Upgrade one node of each shard first"
-                                           : "Start its new release with feature-level-max " +
-                                                 std::to_string(shard.Highest("feature_level"))));
+    if (Status status = DemandMinimum(job, shard); !status.ok()) return status;
   }
   for (const ShardStatus& shard : job.shards()) {
     const std::string level = std::to_string(shard.Highest("feature_level"));
-    if (Status status =
-            TellUpgradedNodes(job, shard, {"RAFT", "UPGRADE", NextSerial(job), "HOLD", level});
+    if (Status status = TellNodes(job, shard, {"RAFT", "UPGRADE", NextSerial(job), "HOLD", level});
         !status.ok())
       return status;
   }
@@ -86,9 +105,12 @@ Status HoldUpgrade(const ToolArguments& arguments) {
 Status FinalizeUpgrade(const ToolArguments& arguments) {
   ClusterJob job(arguments);
   Status status = BeginUpgradeJob(job);
-  if (status.ok()) status = CheckFinalize(job);
+  const bool converts = std::ranges::any_of(job.shards(), AwaitsConversion);
+  if (status.ok()) status = CheckFinalize(job, converts);
   if (!status.ok()) return status;
-  const uint64_t goal = job.shards().front().Highest("feature_level_supported");
+  const bool all_run = job.DemandAllNodes().ok();
+  const uint64_t goal =
+      all_run ? job.shards().front().Highest("feature_level_supported") : store::kMinimumLevel;
   std::cout << "Plan: let all shards use feature level " << goal << ". Releases before "
             << store::ReleaseOf(static_cast<store::FeatureLevel>(goal))
             << " can then no longer run their data.\n";
@@ -100,15 +122,16 @@ Status FinalizeUpgrade(const ToolArguments& arguments) {
   status = arguments.Confirm();
   for (const ShardStatus& shard : job.shards()) {
     if (status.ok())
-      status = TellUpgradedNodes(job, shard, {"RAFT", "UPGRADE", NextSerial(job), "FINALIZE"});
+      status = TellNodes(job, shard, {"RAFT", "UPGRADE", NextSerial(job), "FINALIZE"});
   }
   if (!status.ok()) return status;
   return job.Await([&] {
     for (const ShardStatus& shard : job.shards()) {
-      if (shard.Highest("feature_level") < goal)
+      if (shard.Highest("feature_level") < goal || shard.Highest("serves") == 0)
         return NotYet("the feature level of " + shard.Name());
     }
-    std::cout << "All shards use feature level " << goal << ".\n";
+    std::cout << "All shards use feature level " << goal
+              << (all_run ? ".\n" : " or higher. Finalize again when all nodes run.\n");
     return Status::Ok();
   });
 }

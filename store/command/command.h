@@ -162,9 +162,6 @@ enum CommandFlag : uint64_t {
   kFlagPolled = uint64_t{1} << 40,
   // The reply comes from this node's own notes on the uses of a key.
   kFlagShowsKeyUse = uint64_t{1} << 41,
-  // Operators and probes need it before a new cluster has its feature level. On a container, it
-  // covers all subcommands.
-  kFlagWhileStarting = uint64_t{1} << 42,
   // With kFlagDenyOom: clients need the command to free memory, so maxmemory does not refuse it
   // from kDrainLevel on.
   kFlagDrains = uint64_t{1} << 43,

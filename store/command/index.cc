@@ -95,14 +95,6 @@ void CommandIndex::AddLogOnly(std::span<const CommandRow> rows) {
   for (const CommandRow& row : rows) AddRow(row);
 }
 
-CommandIndex CommandIndex::WithoutModules() const {
-  CommandIndex index;
-  for (const CommandRow* const row : rows_) {
-    if (!row->IsOfModule()) index.Add({row, 1});
-  }
-  return index;
-}
-
 // Pipelines repeat a command, and the steps of a transaction are looked up several times.
 const CommandRow* CommandIndex::Find(std::string_view name) const {
   const std::atomic_ref last_found(last_found_);

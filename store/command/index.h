@@ -30,8 +30,6 @@ class CommandIndex {
   // Adds rows that are found by opcode alone.
   void AddLogOnly(std::span<const CommandRow> rows);
 
-  [[nodiscard]] CommandIndex WithoutModules() const;
-
   // Finds a name in any case, without allocation. Subcommands are not found.
   [[nodiscard]] const CommandRow* Find(std::string_view name) const;
   [[nodiscard]] static const CommandRow* FindSubcommand(const CommandRow& container,

@@ -132,9 +132,8 @@ constexpr SettingRow kSettings[] = {
      {},
      kLargeScriptsLevel},
     {Setting::kBuiltinModules, "builtin-modules", "", SettingKind::kChoice, 0, 0, 1,
-     "Whether the JSON, Bloom filter and search commands exist. A new cluster has them, unless a "
-     "node's configuration says no. After an upgrade they stay off until this is set to yes, which "
-     "is final.",
+     "JSON, Bloom filters and search are always on, so only yes is accepted. The value is no in "
+     "the data of an older release, until they are converted.",
      "no yes", kModulesLevel},
     {Setting::kBfErrorRate,
      "bf-error-rate",

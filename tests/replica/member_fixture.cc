@@ -47,6 +47,14 @@ void WriteSnapshot(disk::SnapshotStore& store, const raft::SnapshotMeta& meta,
 }
 
 TestMember::TestMember(FixtureOptions options) {
+  store::Machine raised;
+  for (const store::FeatureLevel level : options.raises)
+    raised.Apply(raised.applied() + 1, store::EncodeFeatureRaise(level, 0), nullptr);
+  std::string state;
+  for (raised.BeginSnapshot(); raised.SnapshotStep(SIZE_MAX, state);) {
+  }
+  machine_.BeginLoad();
+  KV_CHECK(machine_.LoadChunk(state).ok() && machine_.FinishLoad(Index()).ok());
   auto store = disk::SnapshotStore::Open(files_, "snapshots", 1);
   KV_CHECK(store.ok());
   snapshots_ = std::move(store).value();

@@ -61,6 +61,8 @@ struct FixtureOptions {
   size_t log_memory_bytes = size_t{16} << 20;
   uint64_t sector_bytes = 512;
   raft::Restart restart = {};
+  // The state has had these raises before the log begins.
+  std::vector<store::FeatureLevel> raises = {store::kMinimumLevel};
 };
 
 class TestMember final : LogDisk, Transport, Stopwatch, Clients, store::ReplySink {

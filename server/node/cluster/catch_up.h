@@ -32,7 +32,11 @@ class CatchUp {
   void ReadsReady(replica::ReadTicket up_to) { done_ |= ticket_ != 0 && ticket_ <= up_to; }
   void ReadsLost() { ticket_ = 0; }
 
-  [[nodiscard]] bool done() const { return done_; }
+  [[nodiscard]] bool done() const { return done_ && around_.machine().meets_minimum(); }
+  // The shard itself is below the minimum, and not only this node's replay.
+  [[nodiscard]] bool AwaitsConversion() const {
+    return done_ && !around_.machine().meets_minimum();
+  }
 
  private:
   Surroundings& around_;

@@ -8,8 +8,8 @@
 
 namespace kvorum::server {
 
-FeatureTeller::FeatureTeller(Surroundings& around, Micros now)
-    : around_(around), hold_file_(around.directory(), "upgrade-hold"), started_at_(now) {
+FeatureTeller::FeatureTeller(Surroundings& around)
+    : around_(around), hold_file_(around.directory(), "upgrade-hold") {
   const auto rows = hold_file_.Read();
   if (!rows.ok()) {
     hold_.level = store::kFirstFeatureLevel;  // a raise could not be taken back
@@ -47,75 +47,68 @@ Status FeatureTeller::SetHold(UpgradeHold hold) {
   return Status::Ok();
 }
 
-void FeatureTeller::OnAbility(NodeId from, store::FeatureLevel level) {
-  if (hold_.level != 0 && level >= store::kUpgradeHoldLevel) around_.wire().SendToPeer(from, hold_);
-}
-
-// While some members may not understand a hold, a node without one asks for it by naming its level.
 void FeatureTeller::ShareHoldIfDue() {
-  if (around_.now().boot_us < share_at_) return;
+  if (hold_.level == 0 || around_.now().boot_us < share_at_) return;
   share_at_ = around_.now().boot_us + kTellFeatureEveryUs;
-  const bool all_understand = around_.machine().feature_level() >= store::kUpgradeHoldLevel;
-  if (all_understand ? hold_.level == 0 : Can() < store::kUpgradeHoldLevel) return;
   const raft::Core& core = around_.member().core();
   if (core.leader() == NodeId()) return;
   for (const NodeId id : core.configuration().Members()) {
-    if (id == core.id() || !around_.wire().IsConnected(id)) continue;
-    if (all_understand) {
-      around_.wire().SendToPeer(id, hold_);
-    } else if (id != core.leader()) {  // Tell serves the leader
-      around_.wire().SendToPeer(id, FeatureAbility{Can()});
-    }
+    if (id != core.id() && around_.wire().IsConnected(id)) around_.wire().SendToPeer(id, hold_);
   }
 }
 
-bool FeatureTeller::MayRiseSoon(store::FeatureLevel level) const {
-  const Micros patience = Micros{around_.config().election_park_timeout_ms} * 1000;
-  return Can() >= level && around_.now().boot_us - started_at_ < patience;
+bool FeatureTeller::HasNews() const {
+  return Can() > around_.machine().feature_level() || !around_.machine().meets_minimum();
 }
 
-// The other members may have started much later than this node.
-bool FeatureTeller::HasJustFormed() const {
-  constexpr Micros kRaiseUs = 1'000'000;
-  const raft::Core& core = around_.member().core();
+void FeatureTeller::Tell(bool awaits_conversion) {
   const Micros now = around_.now().boot_us;
-  return Can() > store::kFirstFeatureLevel && core.leader() != NodeId() &&
-         now - first_led_at_.value_or(now) < kRaiseUs &&
-         std::ranges::all_of(
-             core.configuration().Members(),
-             [&](NodeId id) { return id == core.id() || around_.wire().IsConnected(id); });
-}
-
-void FeatureTeller::Tell() {
+  awaits_conversion_since_ =
+      awaits_conversion ? std::optional(awaits_conversion_since_.value_or(now)) : std::nullopt;
   store::FeatureLevel can = Can();
-  // A new cluster gets modules only if its first raise reaches their level.
-  if (around_.machine().feature_level() == store::kFirstFeatureLevel &&
-      around_.config().settings[static_cast<size_t>(store::Setting::kBuiltinModules)] == 0)
-    can = std::min<store::FeatureLevel>(can, store::kModulesLevel - 1);
+  // A hold at the minimum level must also keep the modules from being turned on.
+  if (hold_.level != 0 && !around_.machine().meets_minimum())
+    can = std::min<store::FeatureLevel>(can, store::kMinimumLevel - 1);
   around_.member().SetFeatureCan(can);
   const NodeId leader = around_.member().core().leader();
-  if (leader != NodeId() && !first_led_at_) first_led_at_ = around_.now().boot_us;
   if (leader == NodeId() || leader == around_.config().node_id) return;
   // Tell the leader at once when this node can do less than it said before.
   const bool less = can < told_.level;
-  const Micros now = around_.now().boot_us;
   const bool due = leader != told_.to || now - told_.at >= kTellFeatureEveryUs;
-  if (!less && !(due && can > around_.machine().feature_level())) return;
+  if (!less && !(due && HasNews())) return;
   told_ = {can, leader, now};
   around_.wire().SendToPeer(leader, FeatureAbility{can});
 }
 
 Micros FeatureTeller::NextTelling() const {
   const NodeId leader = around_.member().core().leader();
-  const bool tells = leader != NodeId() && leader != around_.config().node_id &&
-                     Can() > around_.machine().feature_level();
+  const bool tells = leader != NodeId() && leader != around_.config().node_id && HasNews();
   return tells ? told_.at + kTellFeatureEveryUs : std::numeric_limits<Micros>::max();
+}
+
+// A conversion, such as that of each new cluster, may wait an election timeout for a member.
+std::string FeatureTeller::ConversionObstacle() const {
+  constexpr Micros kConversionUs = 1'000'000;
+  const Micros now = around_.now().boot_us;
+  if (now - awaits_conversion_since_.value_or(now) <
+      around_.member().core().election_timeout_us() + kConversionUs)
+    return {};
+  const store::FeatureLevel level = around_.machine().feature_level();
+  const std::string finalize = "kvorum-tool upgrade finalize";
+  if (level >= store::kMinimumLevel)
+    return "JSON and search are off: run CONFIG SET builtin-modules yes, or " + finalize;
+  const std::string state = "feature level " + std::to_string(level);
+  if (Can() < store::kMinimumLevel) return state + " is held: run " + finalize;
+  return state + " is too old: upgrade the other nodes to " +
+         std::string(store::ReleaseOf(store::kMinimumLevel)) +
+         " or stop them, and end any hold with " + finalize;
 }
 
 // Raises that are proposed and not committed count, too: a node that cannot do them must not be
 // added behind them.
 std::string FeatureTeller::RefusalOf(NodeId id, std::optional<store::FeatureLevel> level) {
-  const store::FeatureLevel demanded = around_.member().FeatureDemanded();
+  const store::FeatureLevel demanded =
+      std::max(around_.member().FeatureDemanded(), store::kMinimumLevel);
   if (level.value_or(store::kFirstFeatureLevel) >= demanded) return {};
   const std::string release(store::ReleaseOf(demanded));
   const std::string number = std::to_string(demanded);
@@ -124,7 +117,7 @@ std::string FeatureTeller::RefusalOf(NodeId id, std::optional<store::FeatureLeve
   if (level) {
     why += " can do level " + std::to_string(*level) + " at most";
   } else {
-    why += " does not say that it can, as older releases do not";
+    why += " does not say that it can";
   }
   around_.Happened(
       {"add-refused", around_.member().core().term(), {{"node", id.value()}, {"why", why}}});

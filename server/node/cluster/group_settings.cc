@@ -25,12 +25,10 @@ void GroupSettings::Found(bool edit_pending) {
     const auto setting = static_cast<store::Setting>(i);
     const store::SettingRow& row = store::RowOf(setting);
     if (store::LevelOf(row, *own) > level) {
-      if (level > store::kFirstFeatureLevel) {
-        around_.host().Log(Host::Level::kWarning,
-                           std::string(row.name) +
-                               " is not in force in this shard before feature level " +
-                               std::to_string(store::LevelOf(row, *own)));
-      }
+      around_.host().Log(Host::Level::kWarning,
+                         std::string(row.name) +
+                             " is not in force in this shard before feature level " +
+                             std::to_string(store::LevelOf(row, *own)));
       continue;
     }
     if (!settings.IsSet(setting)) {

@@ -9,7 +9,6 @@
 #include "server/node/acl/access.h"
 #include "server/node/audit/audit_log.h"
 #include "server/node/capacity/room.h"
-#include "server/node/cluster/feature_teller.h"
 #include "server/node/cluster/neighbours.h"
 #include "server/node/cross_shard/script_spread.h"
 #include "server/node/dispatch/abandoned.h"
@@ -23,6 +22,7 @@
 #include "server/node/redis_sync/importer.h"
 #include "server/node/session/connection_setup.h"
 #include "server/node/session/pause.h"
+#include "server/node/session/statistics.h"
 #include "store/command/opcode.h"
 #include "store/command/pubsub_replies.h"
 
@@ -72,16 +72,6 @@ bool AwaitsLogin(const Session& session, const Request& request) {
   return epilogue.sender && sequence < request.sequence;
 }
 
-// The local commands that set up a connection, find the cluster, or serve operators and probes.
-bool RunsBeforeLevel(const Request& request, const store::CommandRow& row) {
-  // CLIENT LIST may ask other nodes, and WATCH and the conditions of EXEC name keys.
-  if (row.Has(store::kFlagSurveys) || (row.Has(store::kFlagEndsMulti) && request.argv.size() > 1))
-    return false;
-  return row.Has(store::kFlagWhileStarting) || row.Has(store::kFlagWhileJoining) ||
-         row.topic() == store::Topic::kConnection || row.topic() == store::Topic::kCluster ||
-         row.topic() == store::Topic::kSentinel || SetsUpConnection(request.argv);
-}
-
 // A connection above maxclients may log in, look at the node and administer it. PING fails, so that
 // pools and health checks do not take the connection for a usable one.
 bool AdmitSpare(Session& session, const Request& request, const store::CommandRow& row) {
@@ -105,7 +95,7 @@ bool AdmitSpare(Session& session, const Request& request, const store::CommandRo
 const store::CommandRow* Dispatcher::RowOf(const Session& session, const Request& request,
                                            resp::Reply& error) const {
   if (request.form == store::kNoOpcode) {
-    // This node's own file counts at once, also while the feature level is too low for the shard's.
+    // This node's own file counts at once, before the shard has its list.
     constexpr store::Setting kDisabled = store::Setting::kDisabledCommands;
     const int64_t disabled = around_.machine().settings().Get(kDisabled) |
                              around_.config().settings[static_cast<size_t>(kDisabled)].value_or(0);
@@ -121,24 +111,6 @@ const store::CommandRow* Dispatcher::RowOf(const Session& session, const Request
   return nullptr;
 }
 
-// A new cluster begins at the first feature level, where any request might get another reply.
-bool Dispatcher::AwaitsLevel(const Session& session, const Request& request,
-                             const store::CommandRow& row) const {
-  if (!feature_.AwaitsFirstRaise() || !ServesClient(session.source) ||
-      (session.blocked != nullptr && session.blocked->given_up))
-    return false;
-  if (row.route == store::Route::kLocal)
-    return !RunsBeforeLevel(request, row) &&
-           !index_.Find(request.argv[0])->Has(store::kFlagWhileStarting);
-  // A node that is behind shows the first level, too. It leaves the request to the leader's gate.
-  const replica::Member& member = around_.member();
-  // Without a leader, a blocking command must begin, so that its own timeout runs.
-  if (member.core().leader() == NodeId()) return row.timeout == store::Timeout::kNone;
-  if (member.KeepsUp()) return true;
-  return row.route == store::Route::kRead && member.AppliesEntries() &&
-         !member.lag().delays_reads();
-}
-
 // In a node's first moments, an edited line may be about to change what the command does.
 bool Dispatcher::AwaitsSettings(const Session& session, const store::CommandRow& row) const {
   // Scripts see only the shard's list, which a new cluster takes from its leader's configuration.
@@ -146,21 +118,11 @@ bool Dispatcher::AwaitsSettings(const Session& session, const store::CommandRow&
   const bool awaits_list = row.script != store::ScriptBy::kNone &&
                            around_.config().settings[static_cast<size_t>(kList)] &&
                            !around_.machine().settings().IsSet(kList) &&
-                           feature_.MayRiseSoon(store::kNewCommandsLevel);
+                           around_.now().boot_us - stats_.started_at() <
+                               Micros{around_.config().election_park_timeout_ms} * 1000;
   return (awaits_list || (row.route == store::Route::kWrite && file_edits_.MayApplySoon())) &&
          IsOwnClient(session.source) && session.blocked == nullptr &&
          around_.member().core().leader() != NodeId();
-}
-
-// `row` is null if the request is malformed.
-bool Dispatcher::NamesModuleThatIsOff(const Request& request, const store::CommandRow* row) const {
-  if (row == nullptr && request.form == store::kNoOpcode) row = index_.Find(request.argv[0]);
-  return row != nullptr && row->IsOfModule() && !around_.machine().settings().has_modules();
-}
-
-// If not, the command goes its usual way, and the node that runs it decides.
-bool Dispatcher::IsSureOfSettings(const Session& session, const Request& request) const {
-  return !session.authenticated || session.retries.HasFreshUsers(request.sequence);
 }
 
 Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
@@ -177,23 +139,8 @@ Verdict Dispatcher::Dispatch(Session& session, const Request& request) {
     sessions_.Close(session, Closing::kAfterReplies);
     return router_.Refuse(session, request, kTooManyClients);
   }
-  if (row != nullptr && (AwaitsLevel(session, request, *row) || AwaitsSettings(session, *row)) &&
-      session.authenticated) {
-    // This time counts towards the wait for a leader.
-    if (around_.member().core().leader() == NodeId())
-      sessions_.park_timers().Start(session, request.sequence, {}, around_.now().boot_us);
+  if (row != nullptr && AwaitsSettings(session, *row) && session.authenticated)
     return sessions_.Stalled(session, Stall::kSoon);
-  }
-  if (NamesModuleThatIsOff(request, row)) {
-    // This node may not have applied the setting yet, and a client would fall back for good.
-    if (session.authenticated && AskForNewestUsers(session, request.sequence))
-      return sessions_.Stalled(session, Stall::kOrder);
-    if (row == nullptr || IsSureOfSettings(session, request)) {
-      row = nullptr;
-      error.clear();
-      ReplyModulesAreOff(request, reply);
-    }
-  }
   if (row != nullptr && audit_.enabled() &&
       !audit_.TryRecordCommand(session, request, *row, IsQueued(session, request, row)))
     return sessions_.Stalled(session, Stall::kSoon);

@@ -16,7 +16,6 @@ class Access;
 class AuditLog;
 class BusyClients;
 class FileEdits;
-class FeatureTeller;
 class Importer;
 class Neighbours;
 class Notifications;
@@ -26,6 +25,7 @@ class Room;
 class Router;
 class ScriptSpread;
 class SlotGate;
+class Statistics;
 
 // The node's thread.
 class Dispatcher {
@@ -33,7 +33,7 @@ class Dispatcher {
   Dispatcher(Surroundings& around, const store::CommandIndex& index, Sessions& sessions,
              const Neighbours& neighbours, Room& room, Notifications& notifications,
              const Pause& pause, Access& access, Reads& reads, const Importer& importer,
-             const AbandonedRequests& abandoned, const FeatureTeller& feature,
+             const AbandonedRequests& abandoned, const Statistics& stats,
              const FileEdits& file_edits, Router& router, SlotGate& slots, ScriptSpread& scripts,
              BusyClients& busy, AuditLog& audit)
       : around_(around),
@@ -47,7 +47,7 @@ class Dispatcher {
         reads_(reads),
         importer_(importer),
         abandoned_(abandoned),
-        feature_(feature),
+        stats_(stats),
         file_edits_(file_edits),
         router_(router),
         slots_(slots),
@@ -67,12 +67,7 @@ class Dispatcher {
   Verdict DispatchKnown(Session& session, const Request& request, const store::CommandRow& row);
   const store::CommandRow* RowOf(const Session& session, const Request& request,
                                  resp::Reply& error) const;
-  [[nodiscard]] bool AwaitsLevel(const Session& session, const Request& request,
-                                 const store::CommandRow& row) const;
   [[nodiscard]] bool AwaitsSettings(const Session& session, const store::CommandRow& row) const;
-  [[nodiscard]] bool NamesModuleThatIsOff(const Request& request,
-                                          const store::CommandRow* row) const;
-  [[nodiscard]] bool IsSureOfSettings(const Session& session, const Request& request) const;
   const char* Gate(const Session& session, const store::CommandRow& row, store::Argv argv,
                    uint8_t database) const;
   // Nothing: the request may run, as far as its user is concerned.
@@ -98,7 +93,7 @@ class Dispatcher {
   Reads& reads_;
   const Importer& importer_;
   const AbandonedRequests& abandoned_;
-  const FeatureTeller& feature_;
+  const Statistics& stats_;
   const FileEdits& file_edits_;
   Router& router_;
   SlotGate& slots_;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "server/node/cluster/feature_teller.h"
 #include "server/node/dispatch/too_new.h"
 #include "server/node/execute/command_timer.h"
 #include "store/command/timeout.h"
@@ -48,7 +49,7 @@ bool Router::IsStaleScript(const Session& session, const Request& request,
                            const store::CommandRow& row) const {
   return session.readonly && store::IsScript(row) && neighbours_.Retired().empty() &&
          !around_.member().restoring() && !around_.member().replays() &&
-         Redirection(session, row, request.argv).has_value();
+         around_.machine().meets_minimum() && Redirection(session, row, request.argv).has_value();
 }
 
 // After READONLY, a follower redirects a script only when it reaches a write. It uses a read
@@ -87,7 +88,7 @@ bool Router::MayTryAsRead(const Session& session, const Request& request) const 
 std::optional<Verdict> Router::TryAsRead(Session& session, const Request& request,
                                          const store::CommandRow& row) {
   if (!neighbours_.Retired().empty() || around_.member().lag().delays_reads() ||
-      BypassesBacklog(session, request, row) ||
+      !around_.machine().meets_minimum() || BypassesBacklog(session, request, row) ||
       (store::IsScript(row) && room_.MustWait(row, request.argv)) ||
       !replies_.Admits(session, replies_.To(Destination::Kind::kThisShard))) {
     return std::nullopt;
@@ -303,6 +304,7 @@ Verdict Router::RunRead(Session& session, const Request& request, const store::C
     return session.Owed() ? sessions_.Stalled(session, Stall::kOrder)
                           : reads_.RunHere(session, request, row);
   }
+  if (!around_.machine().meets_minimum()) return Elsewhere(session, request, row);
   if (!around_.member().core().IsLeader()) {
     if (AcceptsStale(session, row)) {
       if (around_.member().restoring() || around_.member().replays())
@@ -342,7 +344,11 @@ bool Router::IsTooNew(const store::CommandRow& row, const Request& request,
 
 Verdict Router::RunWrite(Session& session, const Request& request, const store::CommandRow& row) {
   const raft::Core& core = around_.member().core();
-  if (!core.IsLeader() || core.IsTransferring() || !around_.member().KnowsTime()) {
+  // An operator may turn the modules on without ending a hold.
+  const bool is_possible = around_.machine().meets_minimum() ||
+                           (row.opcode == store::Opcode::kConfigSet &&
+                            around_.machine().feature_level() >= store::kMinimumLevel);
+  if (!core.IsLeader() || core.IsTransferring() || !around_.member().KnowsTime() || !is_possible) {
     return Elsewhere(session, request, row);
   }
   if (!replies_.AdmitsWrite(session, replies_.To(Destination::Kind::kThisShard), row,
@@ -507,6 +513,8 @@ Verdict Router::Park(Session& session, const Request& request, ParkCause cause) 
 Verdict Router::RefuseWithoutLeader(Session& session, const Request& request) {
   if (around_.member().replays() && around_.member().core().IsLeader())
     return Refuse(session, request, "LOADING Kvorum is loading the data into memory");
+  if (const std::string why = feature_.ConversionObstacle(); !why.empty())
+    return Refuse(session, request, std::string(kClusterDown) + ", because " + why);
   farewell_.Refused(session);
   return Refuse(session, request, kClusterDown);
 }

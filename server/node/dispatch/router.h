@@ -28,6 +28,8 @@
 
 namespace kvorum::server {
 
+class FeatureTeller;
+
 // A local command that runs only when the session's queue is empty.
 inline bool IsBarrier(const store::CommandRow& row) {
   return row.route == store::Route::kLocal && !row.Has(store::kFlagImmediate) &&
@@ -41,7 +43,8 @@ class Router {
          Sessions& sessions, Access& access, const Neighbours& neighbours,
          const LeaderWatch& leader, Room& room, Carrier& carrier, BlockedClients& blocked,
          Replies& replies, Reads& reads, Batches& batches, Farewell& farewell, TurnBudget& budget,
-         WaiterQueues& waiters, ScriptSpread& scripts, KeyHolds& holds)
+         WaiterQueues& waiters, ScriptSpread& scripts, KeyHolds& holds,
+         const FeatureTeller& feature)
       : node_(node),
         around_(around),
         ownership_(ownership),
@@ -60,7 +63,8 @@ class Router {
         budget_(budget),
         waiters_(waiters),
         scripts_(scripts),
-        holds_(holds) {}
+        holds_(holds),
+        feature_(feature) {}
 
   // The session's queue must admit a request (Admits).
   Verdict Run(Session& session, const Request& request, const store::CommandRow& row);
@@ -142,6 +146,7 @@ class Router {
   WaiterQueues& waiters_;
   ScriptSpread& scripts_;
   KeyHolds& holds_;
+  const FeatureTeller& feature_;
   bool entry_awaited_ = false;
 };
 

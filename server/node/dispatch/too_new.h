@@ -10,21 +10,12 @@ namespace kvorum::server {
 
 // For a command that does not exist yet. It begins with an older release's error, by which clients
 // detect a missing command.
-inline void ReplyUnknownBecause(std::string_view why, const Request& request, resp::Reply& reply) {
+inline void ReplyTooNew(const store::CommandRow& row, const Request& request, resp::Reply& reply) {
   std::string line;
   resp::Reply unknown(&line, request.protocol);
   store::ReplyUnknownCommand(request.argv, unknown);
-  reply.Error(line.substr(1, line.find('\r') - 1) + "(" + std::string(why) + ")");
-}
-
-inline void ReplyTooNew(const store::CommandRow& row, const Request& request, resp::Reply& reply) {
-  ReplyUnknownBecause("it needs feature level " + std::to_string(row.level) +
-                          ", and the upgrade is held or unfinished",
-                      request, reply);
-}
-
-inline void ReplyModulesAreOff(const Request& request, resp::Reply& reply) {
-  ReplyUnknownBecause("it needs CONFIG SET builtin-modules yes", request, reply);
+  reply.Error(line.substr(1, line.find('\r') - 1) + "(it needs feature level " +
+              std::to_string(row.level) + ", and the upgrade is held or unfinished)");
 }
 
 }  // namespace kvorum::server

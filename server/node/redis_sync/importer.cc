@@ -35,7 +35,7 @@ void Importer::Tend() {
 }
 
 void Importer::Announce() {
-  if (around_.machine().feature_level() < store::kImportLevel || !client_.IsReady()) return;
+  if (!around_.machine().meets_minimum() || !client_.IsReady()) return;
   const Config& config = around_.config();
   const std::string reply = client_.TakeReply();
   const bool refused = reply.starts_with("-ERR");

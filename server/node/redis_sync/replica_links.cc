@@ -133,12 +133,11 @@ std::string ReplicaLinks::Obstacle(const Replica& replica, const Session& sessio
   const store::Machine& machine = around_.machine();
   if (session.reply_mode != ReplyMode::kOff) return "a replica must not ask for replies";
   if (machine.import().hides_data()) return "only a part of an import has come";
+  if (!machine.meets_minimum()) return "this node does not serve its data yet";
   if (!replica.streams) return {};
   // The replica may be the import's source. Each write would then go round for ever.
   if (machine.import().active())
     return "this cluster follows another server: send REPLICAOF NO ONE first";
-  if (machine.feature_level() < store::kReplicasLevel)
-    return "replicas need feature level 7: upgrade all nodes";
   const bool placed = replica.stage >= Stage::kAwaitsFile;
   if (placed && (!HasStream() || stream().id() != replica.id))
     return "its stream has ended, so it needs a new copy";

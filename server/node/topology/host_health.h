@@ -19,6 +19,7 @@ class HostHealth {
   // Call it once a turn, while there are other shards.
   void Probe() {
     const Micros now = around_.now().boot_us;
+    if (!around_.machine().meets_minimum()) return;
     if (ticket_ != 0 || (fresh_at_ && now - *fresh_at_ < kProbeEveryUs)) return;
     asked_at_ = now;
     const replica::ReadStart start = around_.member().StartRead();

@@ -97,7 +97,7 @@ bool ShardGossip::Tell(bool stops, bool wants_events) {
   const raft::Core& core = around_.member().core();
   const store::Machine& machine = around_.machine();
   const bool hosts = !stops && !map_.IsSuperseded() && core.leader() != NodeId() &&
-                     core.configuration().IsVoter(core.id());
+                     core.configuration().IsVoter(core.id()) && machine.meets_minimum();
   const HostReport report{health_.has_caught_up() ? machine.feature_level() : uint16_t{0}, Index(),
                           health_.IsHealthy(), wants_events, machine.shared_changes().Hashes()};
   const Told now{map_.version(), core.term(), core.leader(), hosts, report};
