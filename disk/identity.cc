@@ -77,15 +77,15 @@ Status FinishRestoring(Files& files, const std::string& dir, const Identity& ide
   return s.ok() ? files.SyncDir(dir) : s;
 }
 
-Result<Joining> NoteJoining(Files& files, const std::string& dir, const Identity& wanted) {
+Result<Identity> NoteJoining(Files& files, const std::string& dir, const Identity& wanted) {
   const Result<std::optional<Identity>> found = Read(files, JoinPath(dir, kJoiningName));
   if (!found.ok() && found.status().code() != StatusCode::kCorrupt) return found.status();
   if (found.ok() && found.value().has_value() && found.value()->node == wanted.node &&
       found.value()->cluster_id == wanted.cluster_id) {
-    return Joining{*found.value(), true};
+    return *found.value();
   }
   if (Status s = Write(files, dir, kJoiningName, wanted); !s.ok()) return s;
-  return Joining{wanted, false};
+  return wanted;
 }
 
 Status ForgetJoining(Files& files, const std::string& dir) {

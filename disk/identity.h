@@ -47,11 +47,7 @@ Status FinishRestoring(Files& files, const std::string& dir, const Identity& ide
 // A node that asks to be taken into a cluster notes first who asks. If it is killed before it has
 // an identity, its next start asks as the same node: the cluster may have taken it in. Returns what
 // is noted now: `wanted`, or an earlier note of the same node and cluster.
-struct Joining {
-  Identity identity;
-  bool again = false;  // the note was there
-};
-Result<Joining> NoteJoining(Files& files, const std::string& dir, const Identity& wanted);
+Result<Identity> NoteJoining(Files& files, const std::string& dir, const Identity& wanted);
 // The cluster has refused it, or its log names the members.
 Status ForgetJoining(Files& files, const std::string& dir);
 

@@ -281,8 +281,6 @@ class Core {
     options_.priority = priority;
     options_.fitness = fitness;
   }
-  // All members understand heartbeats that ask for a longer lease.
-  void AllowLongLeases() { long_leases_ = true; }
   // The times that heartbeats and their answers carry. The core does not use them.
   void SetTimes(UnixMs wall_ms, UnixMs log_ms) {
     wall_ms_ = wall_ms;
@@ -546,7 +544,6 @@ class Core {
   Micros timeout_us_;  // the election timeout in force
   Micros now_;
   Micros lease_us_ = options_.lease_us;
-  bool long_leases_ = false;
   UnixMs wall_ms_ = 0;
   UnixMs log_ms_ = 0;
   HardState hard_state_;

@@ -41,15 +41,14 @@ void Core::MeasureLease(Leader& leader) {
     return -(peer.beat().known() && !IsAway(peer) ? peer.beat().mean() : kNever);
   });
   if (leader.round_trip_us == kNever) leader.round_trip_us = 0;
-  const Micros most = long_leases_ ? LongestLeaseUs() : options_.lease_us;
-  lease_us_ = std::clamp(2 * leader.round_trip_us, options_.lease_us, most);
+  lease_us_ = std::clamp(2 * leader.round_trip_us, options_.lease_us, LongestLeaseUs());
 }
 
 Micros Core::GrantLease(const Heartbeat& m) {
   lease_us_ = std::clamp(m.lease_us, options_.lease_us, LongestLeaseUs());
   // The next start must know that there may be such a promise. Until a member has entries on its
   // disk, it may come back without a term.
-  if (m.lease_us == 0 || !long_leases_ || log_.durable_index() == Index()) return 0;
+  if (m.lease_us == 0 || log_.durable_index() == Index()) return 0;
   promise_until_ = std::max(promise_until_, now_ + PromiseUs(lease_us_));
   return m.sent_at + lease_us_;
 }

@@ -450,7 +450,7 @@ void Core::SendHeartbeat(const Leader& leader, Peer& peer, Output& out) const {
   const Index commit = std::min(commit_, peer.progress.match());
   peer.progress.ToldCommit(commit);
   Heartbeat beat{hard_state_.term, commit, leader.round, timeout_us_, log_ms_};
-  if (long_leases_ && lease_us_ > options_.lease_us) {
+  if (lease_us_ > options_.lease_us) {
     beat.lease_us = lease_us_;
     beat.sent_at = now_;
   }

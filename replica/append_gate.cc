@@ -21,15 +21,14 @@ bool FitsIntoLogFiles(const Context& member, uint64_t bytes) {
          bytes + kLogFileSlackBytes <= member.seams.disk.AllocatedRoom();
 }
 
-bool AppendGate::IsNeeded() const { return was_asked() && member_.now.boot_us < needed_until_; }
+bool AppendGate::IsNeeded() const {
+  return asked_in_ == member_.core.term() && member_.now.boot_us < needed_until_;
+}
 
-// An older leader would never say that it needs the reserve.
 bool AppendGate::IsClosed() const {
   if (!disk_.full()) return disk_.spent();
   if (IsNeeded()) return disk_.exhausted();
-  const bool is_understood =
-      was_asked() || member_.machine.feature_level() >= store::kSpaceReportLevel;
-  return disk_.TakesNoEntry() || (is_understood && disk_.is_at_reserve());
+  return disk_.TakesNoEntry() || disk_.is_at_reserve();
 }
 
 // The first test saves a walk through the unsaved entries.

@@ -29,11 +29,6 @@ class AppendGate {
   // Call it once for each snapshot that begins to arrive.
   [[nodiscard]] bool TakesSnapshot(uint64_t bytes);
   void Answer(NodeId from, const raft::SpaceQuery& query);
-  // Whether the present leader has sent a query. A member that is far behind learns only from that
-  // query that the shard has the feature level.
-  [[nodiscard]] bool was_asked() const {
-    return asked_in_ != Term() && asked_in_ == member_.core.term();
-  }
 
  private:
   [[nodiscard]] bool IsNeeded() const;

@@ -31,14 +31,13 @@ raft::Fitness HandOver::JudgeFitness() {
   return is_slow && !member_.core.IsLeader() ? raft::Fitness::kSlow : raft::Fitness::kFit;
 }
 
-void HandOver::TurnBegins(bool was_asked) {
+void HandOver::TurnBegins() {
   const bool is_fuller = member_.core.IsLeader() && disk_.full() &&
                          space_.CertainOf(member_.core.id()) < space_.certain();
   if (!is_fuller) had_room_at_ = member_.now.boot_us;
   const raft::Fitness fitness = JudgeFitness();
-  const bool is_understood = was_asked || member_.machine.feature_level() >= store::kFitnessLevel;
   member_.core.SetPriority(fitness == raft::Fitness::kFit ? member_.options.raft.priority : 0,
-                           is_understood ? fitness : raft::Fitness::kUnknown);
+                           fitness);
   if (member_.core.IsLeader()) {
     health_.TurnBegins(member_.now.boot_us, member_.core.NextWakeup(),
                        member_.core.election_timeout_us(), WorkedSinceLastAsked());

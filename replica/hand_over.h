@@ -24,8 +24,7 @@ class HandOver {
       : member_(member), health_(health), disk_(disk), space_(space) {}
 
   // Sets the rank that this member announces, and notes how late a leader's turn is.
-  // `was_asked`: see AppendGate.
-  void TurnBegins(bool was_asked);
+  void TurnBegins();
   void Elected();
   // A follower wakes up then, even if it hears nothing, to see whether it is late.
   [[nodiscard]] Micros NextWakeup() const { return due_; }

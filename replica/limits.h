@@ -19,7 +19,7 @@ inline constexpr Micros kApplyUsPerTurn = 5'000;
 // A request meets several turns on its way, so they are shorter while other work takes little time.
 inline constexpr Micros kLeastApplyUsPerTurn = 2'000;
 
-// Release 0.4.0 used this snapshot-log-percentage by default, and volumes were sized for it.
+// The snapshot-log-percentage of a node with a small disk, or with a given snapshot-log-size.
 inline constexpr uint32_t kShortLogPercent = 10;
 
 // While a member that answers is catching up, the log may become so many times as large as usual.
@@ -66,10 +66,8 @@ inline constexpr size_t kSnapshotExcessBytes = size_t{32} << 20;
 inline constexpr size_t kSnapshotPieceBytes = size_t{256} << 10;
 // In flight beyond what a link delivers in two round trips.
 inline constexpr size_t kSnapshotPiecesInFlight = 4;
-// Pieces received and not yet written; a sender never has more on the way. The second applies below
-// store::kLongLogLevel.
+// Pieces received and not yet written; a sender never has more on the way.
 inline constexpr size_t kSnapshotPiecesQueued = 64;
-inline constexpr size_t kFewSnapshotPiecesQueued = 8;
 // A stream has failed when its follower is silent for so many election timeouts.
 inline constexpr int kSnapshotStallLimit = 10;
 // A follower may refuse a snapshot so often before the file here is suspected: once may be the

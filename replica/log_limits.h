@@ -14,8 +14,7 @@ struct LogSettings {
   uint64_t snapshot_entries = 1'000'000;
   uint64_t keep_bytes = uint64_t{16} << 20;
   uint64_t memory_bytes = uint64_t{16} << 20;  // the newest entries stay in memory
-  // Only a default adapts to the data and the feature level.
-  bool percent_is_default = false;
+  // Only a default adapts to the data.
   bool entries_is_default = false;
   bool keep_is_default = false;
 };
@@ -24,9 +23,6 @@ struct LogFacts {
   uint64_t data_bytes = 0;
   uint64_t disk_budget = UINT64_MAX;  // DiskRoom::log_budget()
   bool disk_is_short = false;
-  // An older release may still start on these files. It loads the whole log into `memory`.
-  bool may_roll_back = false;
-  uint64_t memory = UINT64_MAX;
 };
 
 struct LogLimits {

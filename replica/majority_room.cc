@@ -31,7 +31,7 @@ void MajorityRoom::Forget(NodeId peer) {
 
 void MajorityRoom::Tend() {
   const raft::Core& core = member_.core;
-  const bool asks = core.IsLeader() && member_.machine.feature_level() >= store::kSpaceReportLevel;
+  const bool asks = core.IsLeader();
   if (std::exchange(term_, core.term()) != core.term() || !asks) {
     voters_.clear();
     certain_bytes_ = bytes_ = hoped_bytes_ = bytes_after_cut_ = kUnknown;

@@ -63,9 +63,8 @@ void Member::BeginTurn(Now now) {
   machine_.TellTime(now.boot_us);
   answer_clock_.TurnBegins(now.boot_us);
   core_.SetTimes(now.wall_ms, KnowsTime() ? log_time() : 0);
-  if (machine_.feature_level() >= store::kLongLeasesLevel) core_.AllowLongLeases();
   lag_.TurnBegins();
-  hand_over_.TurnBegins(gate_.was_asked());
+  hand_over_.TurnBegins();
   core_.Tick(now.boot_us);
 }
 
@@ -160,9 +159,7 @@ void Member::LookAtDisk(uint64_t min_free, std::function<void()> seen) {
 LogFacts Member::FactsOfLog() const {
   return {.data_bytes = machine_.StoredBytes(),
           .disk_budget = disk_room_.log_budget(),
-          .disk_is_short = disk_room_.is_short(),
-          .may_roll_back = machine_.feature_level() < store::kLongLogLevel,
-          .memory = memory_for_log_};
+          .disk_is_short = disk_room_.is_short()};
 }
 
 void Member::TendLog() {
@@ -353,7 +350,6 @@ void Member::CarryOut() {
   for (const raft::Output::Read& read : output_.reads) reads_.MajorityAnswers(read);
   for (const raft::Fetch& fetch : output_.fetches) log_reads_.Fetch(fetch);
   for (const NodeId peer : output_.snapshots) {
-    if (machine_.feature_level() >= store::kLongLogLevel) streams_.AllowLargeWindows();
     context_.Tell("snapshot-sending",
                   {{"to", peer.value()}, {"index", core_.snapshot().index.value()}});
     streams_.Start(peer, core_.term(), core_.snapshot(), now_.boot_us);

@@ -20,10 +20,6 @@ Micros RescueRest(const LogCut& cut) {
 
 }  // namespace
 
-bool ShardSpace::MayAsk() const {
-  return member_.machine.feature_level() >= store::kSpaceReportLevel;
-}
-
 bool ShardSpace::IsFull(NodeId id) const {
   if (id == member_.core.id()) return disk_.full();
   const raft::Progress* const peer = member_.core.ProgressOf(id);
@@ -37,7 +33,7 @@ bool ShardSpace::MayPromote(NodeId learner) const {
   const raft::Progress* const peer = member_.core.ProgressOf(learner);
   const bool has_told =
       peer != nullptr && peer->has_answered() && peer->fitness() != raft::Fitness::kUnknown;
-  return !IsFull(learner) && (has_told || !MayAsk());
+  return !IsFull(learner) && has_told;
 }
 
 std::vector<NodeId> ShardSpace::FullVoters() const {
@@ -60,8 +56,7 @@ Space ShardSpace::SpaceOf(NodeId id, Doubt doubt) const {
   if (peer->fitness() != raft::Fitness::kFull) return Space::kForAll;
   const auto asked = asked_.find(id);
   if (asked == asked_.end() || !asked->second.report) {
-    const bool fears = doubt == Doubt::kFears || (doubt == Doubt::kAwaits && MayAsk());
-    return fears ? Space::kNone : Space::kForDeletions;
+    return doubt == Doubt::kHopes ? Space::kForDeletions : Space::kNone;
   }
   const Index has = LastIndexOf(id);
   const bool fits = has >= core.log().base_index() &&
@@ -151,7 +146,6 @@ void ShardSpace::Tend() {
 }
 
 void ShardSpace::Ask(NodeId id, Asked& asked) {
-  if (!MayAsk()) return;
   const bool is_needed = IsNeeded(id, asked);
   if (std::exchange(asked.is_needed, is_needed) == is_needed && member_.now.boot_us < asked.ask_at)
     return;

@@ -46,8 +46,7 @@ class ShardSpace {
   [[nodiscard]] std::vector<NodeId> FullVoters() const;
 
  private:
-  // How to count what a voter has not told. kAwaits fears what it will tell in a moment, and hopes
-  // for what an older release never tells.
+  // How to count what a voter has not told. kAwaits fears only what it will tell in a moment.
   enum class Doubt : uint8_t { kHopes, kAwaits, kFears };
   struct Asked {
     std::optional<raft::SpaceReport> report;
@@ -56,7 +55,6 @@ class ShardSpace {
     Micros rescue_at = 0;
   };
 
-  [[nodiscard]] bool MayAsk() const;
   [[nodiscard]] bool IsFull(NodeId id) const;
   [[nodiscard]] Index LastIndexOf(NodeId follower) const;
   [[nodiscard]] bool HasAllCommitted(NodeId id) const;

@@ -35,7 +35,7 @@ bool SnapshotStreams::MaySend(const Stream& stream) const {
   const bool all_sent = stream.total != 0 && stream.next >= stream.total;
   const bool window_full =
       stream.next - stream.acked >=
-      std::min<uint64_t>(stream.window.bytes(), most_pieces_ * kSnapshotPieceBytes);
+      std::min<uint64_t>(stream.window.bytes(), kSnapshotPiecesQueued * kSnapshotPieceBytes);
   return !stream.reading && !all_sent && !window_full;
 }
 

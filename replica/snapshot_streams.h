@@ -32,8 +32,6 @@ class SnapshotStreams {
                   std::function<void(NodeId peer, Index index, bool installed)> ended,
                   std::function<void(Index index)> suspect);
 
-  // All members queue kSnapshotPiecesQueued pieces.
-  void AllowLargeWindows() { most_pieces_ = kSnapshotPiecesQueued; }
   void Start(NodeId peer, Term term, const raft::SnapshotMeta& meta, Micros now);
   void OnReply(NodeId from, const raft::InstallSnapshotReply& reply, Micros now);
   // The follower lives, however slow its disk or link may be.
@@ -88,7 +86,6 @@ class SnapshotStreams {
   std::function<void(Index)> suspect_;
   std::map<NodeId, std::shared_ptr<Stream>> streams_;
   Counter bytes_sent_;
-  size_t most_pieces_ = kFewSnapshotPiecesQueued;
   Micros now_ = 0;
   Micros next_at_ = 0;  // the rate limit allows the next piece then
 };

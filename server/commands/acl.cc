@@ -27,11 +27,6 @@ bool HasAtMostOneArgument(LocalCall& call) {
 }
 
 void ProposeUsers(LocalCall& call, Opcode opcode, std::vector<std::string> argv) {
-  // A leader of an older release could not even read the command.
-  if (call.node.machine().feature_level() < store::kUsersLevel) {
-    return call.reply.Error("ERR users need feature level " + std::to_string(store::kUsersLevel) +
-                            ", which is not in force yet: see RAFT INFO");
-  }
   call.next = next::AtLeader{std::move(argv), store::StoreIndex().Find(opcode)};
 }
 

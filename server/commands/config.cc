@@ -112,8 +112,7 @@ std::vector<std::string> GroupPart(const Config& changed, store::Argv argv, bool
 bool SharesPassword(const LocalCall& call) {
   const Node& node = call.node;
   if (call.node.access().table().exists()) return true;
-  return node.neighbours().HidesMembersFrom(call.session.kind) &&
-         node.machine().feature_level() >= store::kUsersLevel;
+  return node.neighbours().HidesMembersFrom(call.session.kind);
 }
 
 // At the next start the old password would count again, or none.

@@ -110,10 +110,7 @@ SlotRange RangeWithShare(const SlotSizes& sizes, const SlotSet& own, int64_t per
 
 // Why the division must not be tried, or "".
 std::string ObstacleOf(const Node& node, const DivisionPlan& plan) {
-  if (node.machine().feature_level() < store::kGroupsLevel) {
-    return "ERR a division needs feature level " + std::to_string(store::kGroupsLevel) +
-           ", which is not in force yet: see RAFT INFO";
-  }
+  if (!node.machine().meets_minimum()) return "ERR this shard does not serve yet: see RAFT INFO";
   if (node.machine().import().active()) return "ERR a group cannot divide during an import";
   if (node.groups().records().size() >= store::kMaxGroups)
     return "ERR there are as many groups as are possible";
@@ -128,7 +125,7 @@ std::string ObstacleOf(const Node& node, const DivisionPlan& plan) {
     }
   }
   if (plan.shard) return SplitRefusal(node, *plan.shard, plan.founders);
-  if (plan.range == kNoSlots) return node.groups().LevelRefusal(store::kMigrationLevel);
+  if (plan.range == kNoSlots) return {};
   return node.member().core().configuration().group.slots.empty() ? "ERR this shard has no slots"
                                                                   : "";
 }

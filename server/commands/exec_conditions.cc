@@ -20,14 +20,6 @@ constexpr std::string_view kHarmlessLocalCommands[] = {"ping",    "echo",    "ti
 
 }  // namespace
 
-bool AwaitsLevelOfConditions(LocalCall& call) {
-  if (call.node.machine().feature_level() >= store::kConditionalExecLevel) return false;
-  // A follower may not have applied the raise of the level yet.
-  if (!call.node.dispatcher().AskForNewestUsers(call.session, call.sequence)) return false;
-  call.next = next::Again{Stall::kOrder};
-  return true;
-}
-
 std::string RefusalOfConditions(const LocalCall& call, const OpenTransaction& transaction) {
   const std::string aborted(kExecAborted);
   if (!store::AreConditions(call.argv)) return aborted + std::string(store::kErrConditionSyntax);
@@ -40,10 +32,7 @@ std::string RefusalOfConditions(const LocalCall& call, const OpenTransaction& tr
              std::string(row.name) + "'";
     }
   }
-  // A leader of an older release would run the steps without the conditions.
-  const std::string refusal =
-      call.node.groups().LevelRefusal(store::kConditionalExecLevel, store::SlotOf(call.argv[2]));
-  return refusal.starts_with("ERR") ? aborted + refusal : refusal;
+  return {};
 }
 
 }  // namespace kvorum::server

@@ -10,9 +10,6 @@
 
 namespace kvorum::server {
 
-// True: EXEC runs again later, when this node may have the feature level.
-[[nodiscard]] bool AwaitsLevelOfConditions(LocalCall& call);
-
 // The error reply if this conditional EXEC cannot run, or "".
 [[nodiscard]] std::string RefusalOfConditions(const LocalCall& call,
                                               const OpenTransaction& transaction);

@@ -15,9 +15,6 @@
 namespace kvorum::server {
 namespace {
 
-// Every release that supports this level has the command.
-constexpr store::FeatureLevel kIdentityLevel = 11;
-
 // Empty if this node has never met that one. Ids and cluster ids repeat between unrelated clusters,
 // and incarnations do not.
 std::string IdentityOf(const Node& node, NodeId id) {
@@ -43,11 +40,7 @@ void RaftIdentity(LocalCall& call) {
   if (!call.session.authenticated) return call.reply.Error(store::kNoAuth);
   call.reply.Array(2);
   call.reply.Bulk(IdentityOf(call.node, self));
-  const ShardMapCache& map = call.node.groups();
-  const auto answers = [&map](const auto& far) { return map.LevelAt(far.first) >= kIdentityLevel; };
-  const bool all_answer = call.node.machine().feature_level() >= kIdentityLevel &&
-                          std::ranges::all_of(map.far_nodes(), answers);
-  call.reply.Integer(all_answer ? 1 : 0);
+  call.reply.Integer(1);  // tells the tool of release 0.8.0 that all nodes have this command
 }
 
 }  // namespace kvorum::server

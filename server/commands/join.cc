@@ -159,9 +159,6 @@ void RemovePredecessor(LocalCall& call, const JoinRequest& request, NodeId id) {
 }
 
 void AddNewMember(LocalCall& call, const JoinRequest& request) {
-  // Older releases cannot read a place with an incarnation.
-  if (call.node.machine().feature_level() < store::kCorrectedLevel)
-    return call.reply.Error("TRYAGAIN the feature level is too low: see RAFT INFO");
   ProposeStep(
       call,
       {.kind = raft::Change::Kind::kAdd,

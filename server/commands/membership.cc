@@ -271,9 +271,7 @@ void RaftAdd(LocalCall& call) {
   if (member.core().IsLeader() && IsSameNode(member.core(), *id, options.incarnation)) {
     return call.reply.Ok();
   }
-  // Older releases cannot read a place with an incarnation.
-  const bool all_read_it = call.node.machine().feature_level() >= store::kCorrectedLevel;
-  const MemberPlace place{*address, all_read_it ? options.incarnation : 0};
+  const MemberPlace place{*address, options.incarnation};
   Begin(call, {.kind = raft::Change::Kind::kAdd,
                .id = *id,
                .address = PlaceText(place),

@@ -40,7 +40,7 @@ std::string ShardRefusal(const Node& node, uint64_t shard, const NodeAddress& ca
     if (far.place && ShareAPort(*far.place, caller))
       return "ERR node " + std::to_string(id.value()) + " of another shard has this address";
   }
-  return node.groups().LevelRefusal(store::kShardNumberLevel);
+  return {};
 }
 
 std::string SplitRefusal(const Node& node, int64_t shard,
@@ -54,7 +54,7 @@ std::string SplitRefusal(const Node& node, int64_t shard,
   };
   if (founders.size() != kSeedsOfLaterShard || std::ranges::any_of(founders, is_own_seed))
     return "ERR the new shard consists of its three seeds";
-  return node.groups().LevelRefusal(store::kShardNumberLevel);
+  return {};
 }
 
 std::string RetirementRefusal(const Node& node) {

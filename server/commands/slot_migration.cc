@@ -116,8 +116,6 @@ void ClusterMigrateSlots(LocalCall& call) {
     if (!job) return;
     job->Save(logged.emplace_back());
   }
-  const std::string error = call.node.groups().LevelRefusal(store::kMigrationLevel);
-  if (!error.empty()) return call.reply.Error(error);
   call.next =
       next::AtLeader{std::move(logged), store::StoreIndex().Find(store::Opcode::kMigrateSlots)};
 }
@@ -131,8 +129,7 @@ void ClusterCancelSlotMigrations(LocalCall& call) {
 void ClusterGetSlotMigrations(LocalCall& call) {
   const Node& node = call.node;
   const raft::Core& core = node.member().core();
-  if (!core.IsLeader() && core.leader() != NodeId() && !call.in_transaction &&
-      node.machine().feature_level() >= store::kMigrationLevel) {
+  if (!core.IsLeader() && core.leader() != NodeId() && !call.in_transaction) {
     call.next = next::AtLeader{{call.argv.begin(), call.argv.end()}};
     return;
   }

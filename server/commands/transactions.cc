@@ -46,11 +46,9 @@ struct Steps {
 };
 
 // EXEC is proposed as the user that logs in last. Returns how many of the first steps must name
-// their own user instead. Below the feature level, none does.
+// their own user instead.
 size_t StepsWithOwnUser(const LocalCall& call, const OpenTransaction& transaction) {
-  if (transaction.logins == 0 || !call.node.machine().users().exists() ||
-      !call.node.groups().LevelRefusal(store::kStepUserLevel).empty())
-    return 0;
+  if (transaction.logins == 0 || !call.node.machine().users().exists()) return 0;
   size_t count = 0;
   size_t logged = 0;
   for (size_t i = 0; i < transaction.queued.size(); ++i) {
@@ -271,7 +269,6 @@ bool MayLogIn(LocalCall& call) {
 bool MayEvaluate(LocalCall& call) {
   Session& session = call.session;
   if (session.transaction == nullptr || session.transaction->refused) return true;
-  if (AwaitsLevelOfConditions(call)) return false;
   const std::string refusal = RefusalOfConditions(call, *session.transaction);
   if (refusal.empty()) return true;
   call.node.notifications().watchers().DiscardTransaction(session);

@@ -10,7 +10,7 @@
 namespace kvorum::server {
 namespace {
 
-// Release 0.4.0 reads names and numbers, and stops at this line.
+// In the files of releases up to 0.8.0, lines of text come before it.
 constexpr std::string_view kBaselineSeparator = "baseline v1\n";
 
 void PutRewrite(std::string& out, const Baseline::Rewrite& rewrite) {
@@ -44,14 +44,7 @@ Baseline::Rewrite GetRewrite(Reader& in) {
 }  // namespace
 
 std::string Baseline::Encode() const {
-  std::string out;
-  for (const auto& [key, text] : lines) {
-    const store::SettingRow* const row = store::FindSetting(key);
-    int64_t value = 0;
-    if (row != nullptr && store::ParseSetting(*row, text, value).empty())
-      out.append(key).append(" ").append(std::to_string(value)).append("\n");
-  }
-  out += kBaselineSeparator;
+  std::string out(kBaselineSeparator);
   PutU8(out, static_cast<uint8_t>(origin));
   PutVarint(out, lines.size());
   for (const auto& [key, value] : lines) {

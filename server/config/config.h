@@ -194,7 +194,6 @@ struct Config {
   uint64_t keep_log_bytes = 16ULL << 20;
   uint64_t log_memory_bytes = 16ULL << 20;  // no directive; the simulator lowers it
   // Set by LoadConfig; see replica/log_limits.h.
-  bool snapshot_log_percentage_is_default = false;
   bool snapshot_log_entries_is_default = false;
   bool keep_log_is_default = false;
   uint64_t min_free_disk_bytes = 64ULL << 20;

@@ -426,10 +426,9 @@ Status Loader::Finish() {
   ChooseKindOfPort();
   // Defaults that depend on given values.
   if (Given("lease-duration")) config_.lease_most_ms = 0;
-  config_.snapshot_log_percentage_is_default = !Given("snapshot-log-percentage");
   config_.snapshot_log_entries_is_default = !Given("snapshot-log-entries");
   config_.keep_log_is_default = !Given("keep-log-size");
-  if (Given("snapshot-log-size") && config_.snapshot_log_percentage_is_default)
+  if (Given("snapshot-log-size") && !Given("snapshot-log-percentage"))
     config_.snapshot_log_percentage = replica::kShortLogPercent;
   if (config_.keep_log_is_default) {
     config_.keep_log_bytes = std::min(config_.keep_log_bytes, config_.snapshot_log_bytes / 4);

@@ -217,7 +217,7 @@ void PeerLinks::SendToPeer(NodeId to, PeerMessage message) {
 // False: the message has to take a link of this node, instead or in addition.
 bool PeerLinks::SendBack(NodeId to, const PeerMessage& message) {
   const std::optional<LinkKind> kind = ReturnLinkFor(message);
-  if (!kind || node_->machine().feature_level() < store::kReplyLinksLevel) return false;
+  if (!kind) return false;
   const std::shared_ptr<Heard> heard = LinkFrom(to, *kind);
   if (heard == nullptr) return false;
   heard->stream().Send(message);

@@ -34,7 +34,7 @@ Admission Admit(Node& node, disk::Acquaintances& met, const PeerCall& call) {
     return Refusal(caller + ", which looks for node " + std::to_string(hello.to.value()),
                    node.config().auto_id && was_removed);
   }
-  // A knock carries nothing. RAFT ADD then tells an older release which one it needs.
+  // A knock carries nothing. RAFT ADD then checks the node's release.
   if (knocks) return {};
   if (!neighbours.Admits(hello.Announced()))
     return Refusal(caller + ", which is not a member", was_removed);

@@ -34,7 +34,6 @@ replica::Options MemberOptions(const Config& config, const StartupResult& startu
                  .snapshot_entries = config.snapshot_log_entries,
                  .keep_bytes = config.keep_log_bytes,
                  .memory_bytes = config.log_memory_bytes,
-                 .percent_is_default = config.snapshot_log_percentage_is_default,
                  .entries_is_default = config.snapshot_log_entries_is_default,
                  .keep_is_default = config.keep_log_is_default};
   options.snapshot_rate = config.snapshot_rate;

@@ -143,7 +143,7 @@ struct Node::Parts {
         carrier(node, stats, sessions, replies, reads, inner, start),
         waits(node, sessions, replies),
         key_holds(node, replies),
-        key_transfers(node, sessions, replies, inner_clients, room, groups, start),
+        key_transfers(node, sessions, replies, inner_clients, room, start),
         farewell(node, sessions, neighbours, leader, blocked),
         abandoned(node, sessions),
         inner(node, index, stats, notifications, access, audit, risks,

@@ -43,8 +43,6 @@ struct Node::PeerHandlers {
   void operator()(const FeatureAbility& ability) {
     if (own_group) node.member_.PeerCan(from, ability.level);
     const bool is_member = own_group && node.member_.core().configuration().Contains(from);
-    if (std::min(ability.level, node.machine().options().level_known) < store::kRejoinLevel) return;
-    parts.groups.SetReports(from, true);
     if (!is_member) parts.search.OnQuestion(from, branch);
   }
   void operator()(const UpgradeHold& hold) {
@@ -110,10 +108,7 @@ struct Node::PeerHandlers {
   void operator()(const RivalAddress& rival) {
     if (const auto address = ParseAddress(NodeId(), rival.text)) parts.rivals.Suspect({*address});
   }
-  void operator()(const ShardMap& map) {
-    parts.groups.SetReports(from, true);
-    parts.search.OnAnswer(from, branch, map);
-  }
+  void operator()(const ShardMap& map) { parts.search.OnAnswer(from, branch, map); }
   void operator()(SplitRiskReport& report) {
     if (own_group) parts.risks.OnReport(from, std::move(report));
   }
@@ -121,17 +116,14 @@ struct Node::PeerHandlers {
     const bool is_answer = fence.done && fence.asker == node.config().node_id;
     is_answer ? parts.relay.OnFenced(fence) : parts.fences.OnFence(from, fence);
   }
-  void operator()(const TlsPorts& ports) {
-    parts.neighbours.AnnouncedTls(from, ports);
-    parts.search.OnLink(from);
-  }
+  void operator()(const TlsPorts& ports) { parts.neighbours.AnnouncedTls(from, ports); }
   void operator()(const Busy& busy) {
     node.member_.PeerBusy(from, busy.term, busy.commit);
     parts.groups.Heard(from);
   }
   void operator()(const OnBranch& /*on*/) {}  // the link has noted it
   void operator()(const GroupNews& news) {
-    if (!parts.search.OnNews(from, branch, news)) return;
+    if (!parts.search.OnNews(news)) return;
     if (news.records.empty()) parts.gossip.TellStranger(from);
     for (const store::GroupRecord& record : news.records)
       parts.ownership_changes.HeardOf(record.branch);
@@ -157,8 +149,7 @@ bool Node::OnPeer(NodeId from, PeerMessage message, Now arrived, Branch branch) 
 
 Busy Node::WhenBusy() const {
   const raft::Core& core = member_.core();
-  const bool understood = machine().feature_level() >= store::kCorrectedLevel;
-  return understood && core.IsLeader() ? Busy{core.term(), core.commit()} : Busy{};
+  return core.IsLeader() ? Busy{core.term(), core.commit()} : Busy{};
 }
 
 void Node::OnLinkReset(NodeId peer) {

@@ -255,8 +255,6 @@ std::string AutoId::Obstacle(const Answer& answer, Micros now) const {
                : name + " does not resolve, and counts as absent after " +
                      std::to_string(absent_after / 1'000'000) + " s";
   }
-  if (answer.status.code() == StatusCode::kNotFound)
-    return name + ": it closed the connection, as releases before 0.4.0 do";
   if (!answer.status.ok()) return name + ": " + answer.status.message();
   if (ReadEmpty(answer)) return MayBootstrap() ? "" : name + " is empty";
   if (answer.reply == kJoinsReply)

@@ -30,8 +30,7 @@ FixedJoin::FixedJoin(disk::Files& files, Config& config, std::string member, uin
       config_(config),
       member_(std::move(member)),
       lookup_(member_),
-      incarnation_(incarnation),
-      may_be_member_(has_identity) {
+      incarnation_(incarnation) {
   if (!has_identity) step_ = config.cluster_id == 0 ? Step::kLearnCluster : Step::kKnock;
 }
 
@@ -42,12 +41,14 @@ Question FixedJoin::NextQuestion() const {
   const NodeAddress& leader = *lookup_.leader();
   if (step_ == Step::kLearnCluster) return {leader, {"RAFT", "INFO"}, kJoinTimeoutUs};
   if (step_ == Step::kKnock) return {leader, {}, kJoinTimeoutUs, Question::Kind::kKnock};
-  std::vector<std::string> argv = {"RAFT", "ADD", std::to_string(config_.node_id.value()),
-                                   AddressText(config_.Self())};
-  if (options_ >= Options::kLevel)
-    argv.insert(argv.end(), {"LEVEL", std::to_string(config_.feature_level_known)});
-  if (options_ == Options::kAll)
-    argv.insert(argv.end(), {"INCARNATION", disk::Hex16(incarnation_)});
+  std::vector<std::string> argv = {"RAFT",
+                                   "ADD",
+                                   std::to_string(config_.node_id.value()),
+                                   AddressText(config_.Self()),
+                                   "LEVEL",
+                                   std::to_string(config_.feature_level_known),
+                                   "INCARNATION",
+                                   disk::Hex16(incarnation_)};
   if (config_.learner) argv.emplace_back("LEARNER");
   return {leader, std::move(argv), kJoinTimeoutUs};
 }
@@ -72,26 +73,12 @@ Status FixedJoin::HearLeader(const Answer& answer) {
   return {StatusCode::kBusy, std::string(resp::ReplyView(answer.reply).Text())};
 }
 
-// If the id is a member already, that must be this data directory: a wiped node must not take part
-// under an id that may have voted. Older leaders cannot compare directories, so there the node
-// itself must know that it has asked before.
+// If the id is a member already, the leader accepts only the same data directory: a wiped node must
+// not take part under an id that may have voted.
 Status FixedJoin::HearAdd(const Answer& answer) {
-  if (!answer.status.ok()) {
-    may_be_member_ |= answer.status.code() != StatusCode::kIo;
-    return answer.status;
-  }
-  const std::string_view reply = answer.reply;
-  if (reply.starts_with("+OK")) return Status::Ok();
-  if (reply.starts_with("-ERR this id is a member already") && options_ != Options::kAll &&
-      may_be_member_)
-    return Status::Ok();
-  may_be_member_ |= reply.starts_with("-INDOUBT");
-  const std::string error(resp::ReplyView(reply).Text());
-  if (options_ == Options::kAll && !config_.learner && reply.starts_with("-ERR syntax error")) {
-    options_ = Options::kLevel;
-  } else if (options_ == Options::kLevel && reply.starts_with("-ERR wrong number of arguments")) {
-    options_ = Options::kNone;
-  } else if (IsRefusal(reply)) {
+  if (!answer.status.ok() || answer.reply.starts_with("+OK")) return answer.status;
+  const std::string error(resp::ReplyView(answer.reply).Text());
+  if (IsRefusal(answer.reply)) {
     (void)disk::ForgetJoining(files_, "");
     return {StatusCode::kInvalid, error};
   }
@@ -102,11 +89,10 @@ Status FixedJoin::Advance() {
   failures_ = 0;
   step_ = static_cast<Step>(static_cast<uint8_t>(step_) + 1);
   if (step_ != Step::kAdd) return Status::Ok();
-  const Result<disk::Joining> joining =
+  const Result<disk::Identity> joining =
       disk::NoteJoining(files_, "", {config_.cluster_id, config_.node_id, incarnation_});
   if (!joining.ok()) return joining.status();
-  incarnation_ = joining.value().identity.incarnation;
-  may_be_member_ = joining.value().again;
+  incarnation_ = joining.value().incarnation;
   return Status::Ok();
 }
 

@@ -34,8 +34,6 @@ class FixedJoin final : public Phase {
 
  private:
   enum class Step : uint8_t { kLearnCluster, kKnock, kAdd, kDone };
-  // The options of RAFT ADD that the leader's release understands.
-  enum class Options : uint8_t { kNone, kLevel, kAll };
 
   [[nodiscard]] Question NextQuestion() const;
   Status HearLeader(const Answer& answer);
@@ -47,9 +45,7 @@ class FixedJoin final : public Phase {
   std::string member_;
   LeaderLookup lookup_;
   uint64_t incarnation_;
-  bool may_be_member_;  // an earlier RAFT ADD may have succeeded
   Step step_ = Step::kAdd;
-  Options options_ = Options::kAll;
   int failures_ = 0;  // of this step
   Micros delay_us_ = 0;
 };

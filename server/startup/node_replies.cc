@@ -37,9 +37,6 @@ std::optional<uint64_t> NumberField(std::string_view reply, std::string_view nam
   return resp::ParseUnsigned(resp::ReplyView(reply).Field(name));
 }
 
-// An older release only names its leader.
-bool SaysReady(std::string_view info) {
-  return NumberField(info, "ready").value_or(NumberField(info, "leader").value_or(0)) != 0;
-}
+bool SaysReady(std::string_view info) { return NumberField(info, "ready") == 1; }
 
 }  // namespace kvorum::server

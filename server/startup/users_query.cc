@@ -11,9 +11,7 @@ namespace {
 
 std::optional<Index> UsersIndexIn(std::string_view info, uint64_t cluster_id) {
   if (NumberField(info, "cluster_id") != cluster_id) return std::nullopt;
-  // An older release does not say whether it has users. Its feature level says whether it can.
-  const bool possible = NumberField(info, "feature_level").value_or(0) >= store::kUsersLevel;
-  const bool has_users = NumberField(info, "has_users").value_or(possible ? 1 : 0) != 0;
+  const bool has_users = NumberField(info, "has_users") != 0;
   return Index(has_users ? NumberField(info, "commit_index").value_or(0) : 0);
 }
 

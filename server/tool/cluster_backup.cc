@@ -37,10 +37,8 @@ using ShardDownloads = std::deque<ShardDownload>;
 
 // Another try may work, unless the node refuses the request itself.
 Status AtNode(const NamedNode& node, const Status& status) {
-  const bool is_old = status.message().starts_with("ERR wrong number");
-  return {
-      MayPass(status) ? StatusCode::kBusy : StatusCode::kInvalid,
-      WithAddress(node.address, status).message() + (is_old ? " (it needs release 0.4.0)" : "")};
+  return {MayPass(status) ? StatusCode::kBusy : StatusCode::kInvalid,
+          WithAddress(node.address, status).message()};
 }
 
 Result<ShardDownloads> FindLeaders(ClusterClient& cluster) {

@@ -84,13 +84,12 @@ Result<Connection> ClusterClient::Dial(const Endpoint& endpoint,
 Status ClusterClient::LearnIdentity(BlockingClient& client) {
   const auto reply = Demand(client, {"RAFT", "IDENTITY"});
   if (IsUnanswered(reply.status())) return reply.status();
-  if (!reply.ok() || reply.value().size() != 2) {
-    if (kind_ != Kind::kUnknown) return Status::Ok();
-    kind_ = reply.status().message().starts_with("ERR unknown command") ? Kind::kUnchecked
-                                                                        : Kind::kOlderRelease;
-    return Status::Ok();
-  }
-  if (kind_ == Kind::kUnknown) kind_ = reply.value()[1] == "1" ? Kind::kIdentified : Kind::kMixed;
+  const std::string error = reply.status().message();
+  if (error.starts_with("ERR unknown subcommand"))
+    return {StatusCode::kInvalid, "its release is too old for this tool: use its own kvorum-tool"};
+  if (kind_ == Kind::kUnknown)
+    kind_ = error.starts_with("ERR unknown command") ? Kind::kUnchecked : Kind::kIdentified;
+  if (!reply.ok() || reply.value().empty()) return Status::Ok();
   std::erase(identities_, reply.value()[0]);
   if (identities_.size() == kMostIdentities) identities_.erase(identities_.begin());
   identities_.push_back(reply.value()[0]);
@@ -155,87 +154,10 @@ Result<std::vector<ShardRow>> ClusterClient::ListShards(std::chrono::seconds tim
     return shards.status();
   };
   if (Status status = WithAnyNode(timeout, ask, preferred); !status.ok()) return status;
-  // This holds also for an older release, whose user may not ask for the node's id.
-  if (shards.value().size() == 1 && shards.value()[0].nodes.size() == 1)
-    routes_.try_emplace(shards.value()[0].master.id, seed_);
   return shards;
 }
 
 // ---- the check ----------------------------------------------------------------------------------
-
-ClusterClient::Facts ClusterClient::FactsOf(BlockingClient& client) {
-  Facts facts;
-  const Result<std::string> info = client.Call(Command{"RAFT", "INFO"});
-  const Status answered = ValuesOrError(info).status();
-  facts.is_kvorum = !answered.message().starts_with("ERR unknown command");
-  if (answered.ok()) {
-    facts.has_leader = LeadingNumber(resp::ReplyView(info.value()).Field("leader")) != 0;
-    facts.cluster_id = resp::ReplyView(info.value()).Field("cluster_id");
-    facts.node_id = LeadingNumber(resp::ReplyView(info.value()).Field("node_id"));
-  }
-  if (const auto nodes = client.Call(Command{"RAFT", "NODES"}); ValuesOrError(nodes).ok()) {
-    for (const resp::ReplyView row : resp::ReplyView(nodes.value()).Elements()) {
-      if (!row.Field("incarnation").empty())
-        facts.incarnations.emplace(row.Field("id"), row.Field("incarnation"));
-    }
-  }
-  return facts;
-}
-
-Result<Connection> ClusterClient::EnterSeed(std::chrono::seconds timeout) {
-  Result<Connection> seed = Dial(seed_, timeout);
-  const Status status = seed.ok() ? LogIn(*seed.value(), credentials_) : seed.status();
-  if (!status.ok()) return status;
-  return seed;
-}
-
-// Whether a message that is published at the seed reaches that node. Nothing: it cannot be tried.
-std::optional<bool> ClusterClient::HearsSeed(BlockingClient& client, std::chrono::seconds timeout) {
-  constexpr int kMessages = 20;
-  constexpr std::chrono::milliseconds kPatience{100};
-  const std::string channel = "kvorum-tool-" + std::to_string(Entropy());
-  if (!seed_publishes_) return std::nullopt;
-  const Result<Connection> seed = EnterSeed(timeout);
-  if (!seed.ok() || !Demand(client, {"SUBSCRIBE", channel}).ok()) return std::nullopt;
-  bool hears = false;
-  for (int sent = 0; sent < kMessages && seed_publishes_ && !hears; ++sent) {
-    seed_publishes_ = Demand(*seed.value(), {"PUBLISH", channel, ""}).ok();
-    hears = seed_publishes_ && client.Speaks(kPatience);
-  }
-  auto reply = Demand(client, {"UNSUBSCRIBE"});
-  while (reply.ok() && !reply.value().empty() && reply.value()[0] == "message")
-    reply = ValuesOrError(client.NextReply());
-  if (!seed_publishes_) return std::nullopt;
-  return hears && reply.ok();
-}
-
-// Returns the node's id, or 0 if the user may not ask for it.
-Result<uint64_t> ClusterClient::CompareFacts(BlockingClient& client, std::chrono::seconds timeout) {
-  if (!seed_facts_) {
-    const Result<Connection> seed = EnterSeed(timeout);
-    if (!seed.ok()) return seed.status();
-    seed_facts_ = FactsOf(*seed.value());
-  }
-  const Facts facts = FactsOf(client);
-  auto& known = seed_facts_->incarnations;
-  const auto is_known = [&known](const auto& node) { return known.contains(node.first); };
-  const auto differs = [&](const auto& node) {
-    return is_known(node) && known.at(node.first) != node.second;
-  };
-  const bool both_tell = !facts.cluster_id.empty() && !seed_facts_->cluster_id.empty();
-  const Status other(StatusCode::kInvalid, "another node answers at its address");
-  if (!facts.is_kvorum || (both_tell && facts.cluster_id != seed_facts_->cluster_id) ||
-      std::ranges::any_of(facts.incarnations, differs))
-    return other;
-  // RAFT NODES lists one shard only. A node without a leader may hear nothing, but takes no write.
-  if (facts.has_leader && std::ranges::none_of(facts.incarnations, is_known)) {
-    const std::optional<bool> hears = HearsSeed(client, timeout);
-    if (hears == false)
-      return Status(other.code(), other.message() + ", or it does not hear the given node");
-    if (hears == true) known.insert(facts.incarnations.begin(), facts.incarnations.end());
-  }
-  return facts.node_id;
-}
 
 // The first connection has nothing to be compared with.
 Result<ClusterClient::Checked> ClusterClient::Enter(const Endpoint& endpoint,
@@ -245,31 +167,19 @@ Result<ClusterClient::Checked> ClusterClient::Enter(const Endpoint& endpoint,
   Checked checked{std::move(dialled).value()};
   BlockingClient& client = *checked.client;
   const bool is_first = kind_ == Kind::kUnknown;
-  bool needs_facts = false;
   if (!is_first && kind_ != Kind::kUnchecked) {
     Command question{"RAFT", "IDENTITY", "0"};
     if (!identities_.empty()) question.pop_back();
     question.insert(question.end(), identities_.begin(), identities_.end());
     const auto answer = Demand(client, question);
     if (IsUnanswered(answer.status())) return WithAddress(endpoint.address, answer.status());
-    needs_facts = kind_ == Kind::kOlderRelease || (kind_ == Kind::kMixed && !answer.ok());
     if (answer.ok() && !answer.value().empty()) checked.node_id = LeadingNumber(answer.value()[0]);
-    if (answer.status().message().starts_with("ERR unknown command") ||
-        (checked.node_id == 0 && !needs_facts))
-      return OtherServerAt(endpoint.address);
+    if (checked.node_id == 0) return OtherServerAt(endpoint.address);
   }
   Status status = LogIn(client, credentials_);
   if (status.ok() && (is_first || checked.node_id != 0)) status = LearnIdentity(client);
   if (!status.ok()) return WithAddress(endpoint.address, status);
   if (is_first && !identities_.empty()) checked.node_id = LeadingNumber(identities_.back());
-  if (is_first && kind_ == Kind::kOlderRelease) {
-    seed_facts_ = FactsOf(client);
-    checked.node_id = seed_facts_->node_id;
-  }
-  if (!needs_facts) return checked;
-  const Result<uint64_t> id = CompareFacts(client, timeout);
-  if (!id.ok()) return WithAddress(endpoint.address, id.status());
-  checked.node_id = id.value();
   return checked;
 }
 

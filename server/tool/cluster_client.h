@@ -2,7 +2,7 @@
 //
 // The tool's only way into a cluster (docs/decisions/0039-tool-connections.md). It trusts the
 // addresses that the user has given. An address that a node has named may lead to another server
-// from here, so each such connection is checked, before it gets the password if the node can.
+// from here, so each such connection is checked, before it gets the password.
 #pragma once
 
 #include <chrono>
@@ -34,7 +34,7 @@ struct ShardRow {
   std::string differs_in;
   uint64_t leader = 0;           // 0: none is known
   NamedNode master;              // the leader, or a node that will know the next one
-  std::vector<NamedNode> nodes;  // the master first. Releases before 0.4.0 tell no addresses
+  std::vector<NamedNode> nodes;  // the master first
 };
 Result<std::vector<ShardRow>> AskForShards(BlockingClient& client);
 
@@ -75,19 +75,9 @@ class ClusterClient {
     std::string address;
     std::string server_name{};  // for TLS, if `address` stands for that host
   };
-  // The replies of a node that lacks RAFT IDENTITY, as far as the user may ask.
-  struct Facts {
-    bool is_kvorum = true;
-    bool has_leader = false;
-    std::string cluster_id;
-    uint64_t node_id = 0;
-    std::map<std::string, std::string> incarnations;  // by node id
-  };
   enum class Kind : uint8_t {
     kUnknown,
-    kUnchecked,     // the seed is no node of Kvorum
-    kOlderRelease,  // the seed lacks RAFT IDENTITY
-    kMixed,         // other nodes may lack it
+    kUnchecked,  // the seed is no node of Kvorum
     kIdentified,
   };
   struct Checked {
@@ -95,15 +85,11 @@ class ClusterClient {
     uint64_t node_id = 0;  // 0: not known
   };
 
-  static Facts FactsOf(BlockingClient& client);
   [[nodiscard]] Result<Connection> Dial(const Endpoint& endpoint,
                                         std::chrono::seconds timeout) const;
   Status TryGiven(const Endpoint& endpoint, std::chrono::seconds timeout, const Use& use);
   Status LearnIdentity(BlockingClient& client);
   Result<Checked> Enter(const Endpoint& endpoint, std::chrono::seconds timeout);
-  Result<uint64_t> CompareFacts(BlockingClient& client, std::chrono::seconds timeout);
-  Result<Connection> EnterSeed(std::chrono::seconds timeout);
-  std::optional<bool> HearsSeed(BlockingClient& client, std::chrono::seconds timeout);
   uint64_t IdAt(const std::string& address, std::chrono::seconds timeout);
   [[nodiscard]] std::vector<Endpoint> RoutesTo(const NamedNode& node) const;
   Result<Connection> FindBehindBalancer(uint64_t id, std::chrono::seconds timeout);
@@ -114,8 +100,6 @@ class ClusterClient {
   Endpoint seed_;
   std::string seed_ip_;
   std::vector<std::string> identities_;  // of nodes of this cluster, the newest last
-  std::optional<Facts> seed_facts_;      // with the incarnations of other shards that were checked
-  bool seed_publishes_ = true;
   std::map<uint64_t, Endpoint> routes_;  // by node id: what has worked
 };
 

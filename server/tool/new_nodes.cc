@@ -35,10 +35,6 @@ Status NewNodes::Check(const ShardStatus& shard) {
   const NodeStatus* const leader = shard.Leader();
   if (leader == nullptr)
     return Refusal(shard.Name() + " has no leader: see docs/troubleshooting.md, Quorum loss");
-  if (std::ranges::none_of(shard.nodes, [](const NodeStatus& node) {
-        return node.raft.contains("highest_removed_id");
-      }))
-    return Refusal(shard.Name() + " needs a node of release 0.5.0 or newer for this command");
   if (leader->raft.contains("first_seed") && leader->raft.at("first_seed") != "none")
     return Refusal(
         "nodes with node-id auto join and replace themselves, and cannot form a new shard");
@@ -128,7 +124,7 @@ Status NewNodes::Progress(const std::string& shard_id, const std::string& host) 
     return NotYet(node.Name() + " to meet the members");
   if (!node.Answers()) return NotYet(node.Name() + ": " + node.problem);
   if (Status status = AwaitSnapshot(node); !status.ok()) return status;
-  if (node.raft.contains("ready") && node.Number("ready") == 0)
+  if (node.Number("ready") == 0)
     return NotYet(node.Name() + " to catch up: " + std::to_string(node.lag.value_or(0)) +
                   " entries behind");
   if (as_learners_)

@@ -53,22 +53,19 @@ Result<ReplyFields> UsualSettingsOf(ClusterClient& cluster, const ShardStatus& s
 SettingDifferences SettingDifferences::Find(ClusterClient& cluster, const ClusterStatus& shards) {
   std::vector<const NodeStatus*> nodes;
   std::set<uint64_t> digests;
-  bool has_older_node = false;
   for (const ShardStatus& shard : shards) {
     for (const NodeStatus& node : shard.nodes) {
       if (!node.Answers()) continue;
       nodes.push_back(&node);
-      has_older_node |= !node.raft.contains("settings_digest");
-      if (node.raft.contains("settings_digest")) digests.insert(node.Number("settings_digest"));
+      digests.insert(node.Number("settings_digest"));
     }
   }
   SettingDifferences found;
-  if (nodes.size() < 2 || (digests.size() == 1 && !has_older_node)) return found;
+  if (digests.size() < 2) return found;
   for (const NodeStatus* const node : nodes) {
     const Result<ReplyFields> settings = ReadSettings(cluster, *node);
     if (!settings.ok())
-      return {.error = (digests.size() > 1 ? "the nodes' settings differ, but CONFIG GET fails: "
-                                           : "the nodes' settings are not compared: ") +
+      return {.error = "the nodes' settings differ, but CONFIG GET fails: " +
                        settings.status().message()};
     for (const auto& [name, value] : settings.value())
       found.values[name][node->id] = ComparableValue(*FindDirective(name), value);

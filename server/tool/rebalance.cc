@@ -82,8 +82,6 @@ class Rebalancing {
     for (const ShardStatus& shard : job_.shards()) {
       const NodeStatus* const leader = shard.Leader();
       if (leader == nullptr) return NoLeaderYet(shard);
-      if (leader->Number("feature_level") < store::kMigrationLevel)
-        return Refusal(shard.Name() + " lacks feature level 10: finish the upgrade first");
       if (leader->Number("slot_migration_jobs") > 0 && !arguments_.Has("--dry-run"))
         return NotYet(leader->raft.at("slot_migration"));
       ids_.push_back(shard.id);

@@ -29,8 +29,6 @@ Status ReloadSecrets(const ToolArguments& arguments) {
   if (!status.ok()) return status;
   std::vector<std::pair<std::string, Connection>> nodes;
   for (const auto& [shard, node] : job.Members()) {
-    if (!node.raft.contains("upgrade_hold"))
-      return Refusal(node.Name() + " runs " + node.version + ": upgrade it first");
     auto client = job.cluster().Connect(node);
     status = client.ok() ? Demand(*client.value(), {"RAFT", "RELOAD-SECRETS", "DRYRUN"}).status()
                          : client.status();

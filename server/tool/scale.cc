@@ -73,7 +73,6 @@ class Scaling {
     for (const ShardStatus& shard : job_.shards()) {
       const NodeStatus* const leader = shard.Leader();
       if (leader == nullptr) return NoLeaderYet(shard);
-      if (!leader->raft.contains("shard_number")) return NotYet("the upgrade of " + leader->Name());
       if (leader->Number("shard_number") == 0)
         return Refusal("scale needs node-id auto: with fixed ids, use split and rebalance");
       if (leader->Number("slot_migration_jobs") > 0)
@@ -121,10 +120,6 @@ class Scaling {
   }
 
   Status Split(const ShardStatus& parent, const std::string& number) {
-    if (parent.Leader()->Number("feature_level") < store::kShardNumberLevel) {
-      return NotYet("feature level " + std::to_string(store::kShardNumberLevel) +
-                    ": upgrade all nodes, and finalize the upgrade");
-    }
     Command split{"RAFT", "SPLIT"};
     for (const NodeStatus& node : parent.nodes) {
       if (node.Votes() || node.Number("shard_number") != highest_ + 1) continue;

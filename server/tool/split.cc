@@ -102,10 +102,6 @@ class ShardSplit {
     if (status.ok()) status = learners.Check(shard.value());
     if (status.ok()) status = job_.DemandPermission(shard.value(), "DIVIDE");
     if (!status.ok()) return status;
-    const uint64_t level = arguments_.Has("--empty") ? store::kMigrationLevel : store::kGroupsLevel;
-    if (shard.value().IsUpgradeHeld() && shard.value().Highest("feature_level") < level)
-      return Refusal("this split needs feature level " + std::to_string(level) +
-                     ": finalize the upgrade first");
     for (const std::string& host : hosts_) {
       const auto member = job_.Find(host);
       if (member && member->node.Votes())
@@ -117,7 +113,6 @@ class ShardSplit {
     return status.ok() ? learners.AddTo(shard_id_) : status;
   }
 
-  // Older leaders know only the name DIVIDE.
   Result<std::vector<std::string>> Send(bool dry_run) {
     Command command{"RAFT", "DIVIDE"};
     for (const std::string& host : hosts_) {

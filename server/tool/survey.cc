@@ -39,25 +39,9 @@ std::string InfoField(const std::string& info, const std::string& name) {
   return info.substr(value, info.find('\r', value) - value);
 }
 
-// Releases before 0.4.0 do not name their problems.
-std::string ProblemNamesIn(ReplyFields& raft, const std::string& info) {
-  if (raft.contains("problems")) return raft["problems"];
-  const auto name = [](Problem problem) { return std::string(RowOf(problem).name); };
-  if (raft["leader"] == "0") return name(Problem::kNoLeader);
-  if (raft["restoring"] == "1") return name(Problem::kCatchingUp);
-  if (raft["state_divergences"] != "0") return name(Problem::kDiverged);
-  const uint64_t maxmemory = NumberIn(InfoField(info, "maxmemory"));
-  if (maxmemory != 0 && NumberIn(InfoField(info, "used_memory")) > maxmemory &&
-      InfoField(info, "maxmemory_policy") == "noeviction") {
-    return name(Problem::kOutOfMemory);
-  }
-  if (InfoField(info, "aof_last_write_status") == "err") return name(Problem::kDiskFull);
-  return "none";
-}
-
 // Problems of other members are left to their own rows. A single client can cause refused writes.
 std::string ProblemIn(ReplyFields& raft, const std::string& info) {
-  std::istringstream names(ProblemNamesIn(raft, info));
+  std::istringstream names(raft["problems"]);
   std::string text;
   for (std::string name; names >> name && name != "none";) {
     const auto* const row = std::ranges::find(kProblems, name, &ProblemRow::name);
@@ -114,7 +98,7 @@ class Survey {
     return client.ok() ? AskForMaps(*client.value(), {"RAFT", "NODES"}) : client.status();
   }
 
-  // A member knows them best. Releases before 0.4.0 do not list the addresses of other shards.
+  // A member knows them best.
   std::vector<NodeStatus> MembersOf(const ShardRow& row) const {
     std::vector<NodeStatus> nodes;
     if (auto members = row.is_own ? own_members_ : AskMembers(row.master); members.ok()) {

@@ -58,9 +58,7 @@ class FlushUndo {
     const auto shards = cluster_.ListShards(kBackupPatience);
     if (!shards.ok()) return shards.status();
     for (ShardRow shard : shards.value()) {
-      if (shard.nodes.empty() || shard.nodes[0].address.empty())
-        return Refusal("this needs release 0.5.0 or newer");
-      if (shard.slots.empty()) shard.slots = "none, at " + shard.nodes[0].address;
+      if (shard.slots.empty()) shard.slots = "none, at " + shard.master.address;
       if (Status status = FindFlushes(shard); !status.ok()) return status;
     }
     Status status = Choose(since);
@@ -85,8 +83,6 @@ class FlushUndo {
           client.ok() ? Demand(*client.value(), {"RAFT", "BACKUP", "FLUSHES"}) : client.status();
       if (!values.ok()) {
         errors += "\n  " + WithAddress(cluster_.AddressFor(node), values.status()).message();
-        if (values.status().message().starts_with("ERR wrong number"))
-          errors += " (it needs release 0.5.0)";
         continue;
       }
       ++answers;

@@ -19,7 +19,6 @@ struct Demand {
   size_t most = 1;                                // elements of a key
   std::optional<std::string_view> destination{};  // of a move
   size_t timeout_at = 0;                          // in argv; 0: the request does not wait
-  FeatureLevel level = kFirstFeatureLevel;        // from which on every leader finds this demand
 };
 
 // The arity must be right.

@@ -57,8 +57,6 @@ inline constexpr FeatureLevel kIfeqLevel = 2;
 // From this level on, some commands give the results of Redis that differed before. Each handler
 // that asks for it says what differs.
 inline constexpr FeatureLevel kCorrectedLevel = 3;
-// From this level on, every member can encrypt. So nodes refuse links that are not encrypted.
-inline constexpr FeatureLevel kEncryptedLevel = 4;
 inline constexpr FeatureLevel kUsersLevel = 5;
 inline constexpr FeatureLevel kImportLevel = 6;
 inline constexpr FeatureLevel kReplicasLevel = 7;
@@ -67,12 +65,8 @@ inline constexpr FeatureLevel kBoundsLevel = 9;
 // Commands and options of Redis 8 and Valkey 9, short cursors, a corrected lag of consumer groups,
 // and a separate cache for SCRIPT LOAD.
 inline constexpr FeatureLevel kNewCommandsLevel = 9;
-// Heartbeats may ask for a lease that fits the network.
-inline constexpr FeatureLevel kLongLeasesLevel = 9;
 // Scripts see every NaN with the same bits.
 inline constexpr FeatureLevel kOneNanLevel = 9;
-// Members may ask the leader for their own promotion and demotion.
-inline constexpr FeatureLevel kVoteWishLevel = 9;
 // Restored shards rejoin their cluster, and members of shards record new addresses.
 inline constexpr FeatureLevel kRejoinLevel = 9;
 inline constexpr FeatureLevel kTimelineLevel = 9;
@@ -86,11 +80,6 @@ inline constexpr FeatureLevel kFencedRelayLevel = 9;
 inline constexpr FeatureLevel kSplitRisksLevel = 9;
 // An edit of the configuration files applies once for the cluster.
 inline constexpr FeatureLevel kFileEditsLevel = 10;
-// Members tell each other where nodes of another cluster run.
-inline constexpr FeatureLevel kRivalsLevel = 10;
-// The log may be larger than the memory, which older releases load it into. Members take turns at
-// snapshots, and queue more pieces of a snapshot transfer.
-inline constexpr FeatureLevel kLongLogLevel = 10;
 // Entries have a limit for Lua's memory, and their scripts no fixed instruction budget.
 inline constexpr FeatureLevel kLargeScriptsLevel = 10;
 // Approximate trimming with ACKED passes over any number of pending entries.
@@ -98,26 +87,12 @@ inline constexpr FeatureLevel kAckedTrimLevel = 10;
 // Nodes exchange subscriber counts, and scripts see them. Messages of scripts reach other shards in
 // order. Forwarded commands name their client.
 inline constexpr FeatureLevel kOneServerLevel = 10;
-// Some Raft replies return on the connection of their request.
-inline constexpr FeatureLevel kReplyLinksLevel = 10;
-// A node that supports this level shares the hold of an upgrade, whichever level is active.
-inline constexpr FeatureLevel kUpgradeHoldLevel = 10;
-// Members share the time of their shard's last backup.
-inline constexpr FeatureLevel kLastBackupLevel = 10;
 // Slots move between shards, and shards may be empty or retired. Every shard needs this level.
 inline constexpr FeatureLevel kMigrationLevel = 10;
 // Imports from a Redis Cluster, and into several shards.
 inline constexpr FeatureLevel kShardedImportLevel = 10;
 // The consistency check divides the keyspace by the number of keys, not by slots.
 inline constexpr FeatureLevel kEvenDigestLevel = 10;
-// Members report what their process needs beside the data.
-inline constexpr FeatureLevel kOverheadLevel = 11;
-// Followers tell the leader which of their clients wait for elements.
-inline constexpr FeatureLevel kWaiterQueuesLevel = 11;
-// Nodes list and close their clients for each other.
-inline constexpr FeatureLevel kClientSurveyLevel = 11;
-// A follower may ask to hear of each commit at once.
-inline constexpr FeatureLevel kCommitNoticeLevel = 11;
 // Scripts can call INFO, WAIT and CLUSTER KEYSLOT.
 inline constexpr FeatureLevel kScriptInfoLevel = 11;
 // SCRIPT CACHE.
@@ -132,37 +107,20 @@ inline constexpr FeatureLevel kCaptureLevel = 11;
 inline constexpr FeatureLevel kScriptKeyUseLevel = 12;
 // Each call of a read-only script in a logged transaction makes its own random picks.
 inline constexpr FeatureLevel kInnerPicksLevel = 12;
-// The leader resolves the `$` of a forwarded XREAD, and calls readers whose group or consumer is
-// named like an option.
-inline constexpr FeatureLevel kStreamWaitersLevel = 12;
 // Capture rules see timers that are already due, and count evicted ones as lost.
 inline constexpr FeatureLevel kLateTimersLevel = 12;
 // An entry can forbid its scripts to call commands on a whole database.
 inline constexpr FeatureLevel kScriptScopeLevel = 12;
 // The leader holds writes to the keys of a running MIGRATE.
 inline constexpr FeatureLevel kMigrateHoldLevel = 12;
-// A member that announces priority 0 also says whether it is fit to lead.
-inline constexpr FeatureLevel kFitnessLevel = 12;
 // SCRIPT LOAD and the HEXPIRE family run above maxmemory.
 inline constexpr FeatureLevel kDrainLevel = 12;
-// The leader answers the forwarded commands that it drops because their client is gone.
-inline constexpr FeatureLevel kDroppedForwardsLevel = 12;
-// A member that has started or loaded a snapshot copies the ages and counters of keys from another.
-inline constexpr FeatureLevel kWarmUpLevel = 12;
-// A script's message to another shard names the script's slot and the epoch of its owner.
-inline constexpr FeatureLevel kSlotEpochLevel = 12;
-// The leader asks members what they can still store, and full ones keep a reserve for a snapshot.
-inline constexpr FeatureLevel kSpaceReportLevel = 13;
 // In scripts, TIME has varying microseconds.
 inline constexpr FeatureLevel kScriptMicrosLevel = 13;
-// Nodes number and repeat the messages for subscribers, and disconnect subscribers at a gap.
-inline constexpr FeatureLevel kNumberedMessagesLevel = 13;
 // In scripts, a step of SCAN may end within a slot.
 inline constexpr FeatureLevel kScriptPagesLevel = 13;
 // JSON, Bloom filters and search, once builtin-modules is on.
 inline constexpr FeatureLevel kModulesLevel = 13;
-// Clusters with automatic node ids can have several shards.
-inline constexpr FeatureLevel kShardNumberLevel = 13;
 // A change of functions that is imported from a running server replaces conflicting libraries.
 inline constexpr FeatureLevel kImportedFunctionsLevel = 13;
 // Entries have a limit for the replies that they must deliver (store/command/owed_replies.h).

@@ -473,10 +473,6 @@ void DemandOfRead(Argv argv, Demand& demand) {
   // A consumer's history is always there.
   if (!kGrouped || std::cmp_equal(std::ranges::count(argv.last(read.streams), kNew), read.streams))
     demand.timeout_at = read.timeout_at;
-  for (const std::string_view name : {read.group.value_or(""), read.consumer}) {
-    if (resp::EqualsIgnoreCase(name, "block") || resp::EqualsIgnoreCase(name, "streams"))
-      demand.level = kStreamWaitersLevel;
-  }
 }
 
 constexpr CommandRow kRows[] = {

@@ -12,11 +12,10 @@ namespace {
 
 constexpr uint64_t kMB = 1'000'000;
 constexpr uint64_t kData = 4'000 * kMB;
-constexpr LogSettings kDefaults{
-    .percent_is_default = true, .entries_is_default = true, .keep_is_default = true};
+constexpr LogSettings kDefaults{.entries_is_default = true, .keep_is_default = true};
 
 TEST(LogLimits, DefaultsFollowTheData) {
-  const LogLimits large = LimitsOf(kDefaults, {.data_bytes = kData, .memory = kMB});
+  const LogLimits large = LimitsOf(kDefaults, {.data_bytes = kData});
   EXPECT_EQ(large.snapshot_bytes, kData);
   EXPECT_EQ(large.keep_bytes, 3'000 * kMB);
   EXPECT_EQ(large.quiet_bytes, 3'000 * kMB);
@@ -35,16 +34,6 @@ TEST(LogLimits, GivenValuesDoNot) {
   EXPECT_EQ(limits.snapshot_entries, 4'000U);
   EXPECT_EQ(limits.keep_entries, 1'000U);
   EXPECT_EQ(limits.keep_bytes, kMB);
-}
-
-TEST(LogLimits, AnOlderReleaseCanLoadTheLog) {
-  LogFacts facts{.data_bytes = kData, .may_roll_back = true};
-  EXPECT_EQ(LimitsOf(kDefaults, facts).snapshot_bytes, kData / 10);
-  EXPECT_EQ(LimitsOf(kDefaults, facts).keep_bytes, 300 * kMB);
-  EXPECT_EQ(LimitsOf(kDefaults, facts).snapshot_entries, 1'000'000U);
-  facts.memory = 100 * kMB;
-  EXPECT_EQ(LimitsOf(kDefaults, facts).snapshot_bytes, 75 * kMB);
-  EXPECT_EQ(LimitsOf(kDefaults, facts).catch_up_bytes, facts.memory);
 }
 
 TEST(LogLimits, ASmallDiskShortensTheLogDownToATenthOfTheData) {

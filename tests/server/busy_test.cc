@@ -22,15 +22,5 @@ TEST(WhenBusy, ALeaderTellsWhatIsCommitted) {
   EXPECT_EQ(group.at(leader % 3 + 1).node().WhenBusy().term, Term());
 }
 
-// An older release hangs up on a message that it does not know.
-TEST(WhenBusy, AnOlderNodeIsToldNoMoreThanItUnderstands) {
-  TestGroup group(3, [](Config& config) {
-    if (config.node_id == NodeId(3)) config.feature_level_known = store::kCorrectedLevel - 1;
-  });
-  const uint64_t leader = group.ElectLeader();
-  group.Advance(kAWhile);
-  EXPECT_EQ(group.at(leader).node().WhenBusy().term, Term());
-}
-
 }  // namespace
 }  // namespace kvorum::server

@@ -380,6 +380,7 @@ TEST_F(ConfigLoad, UsageHasEveryDirective) {
 // The text of CONFIG GET is valid in a configuration file.
 TEST_F(ConfigLoad, EveryDirectiveReadsWhatItWrites) {
   Config defaults;
+  defaults.settings[static_cast<size_t>(store::Setting::kBuiltinModules)] = 1;  // as in any shard
   for (const Directive& directive : Directives()) {
     Config config;
     const std::string text = directive.get(defaults);

@@ -91,25 +91,6 @@ TEST_P(DrainOfARelayHost, WaitsForAFirstCommandThatIsOnItsWay) {
   EXPECT_TRUE(stopping.node().Drained());
 }
 
-// A new shard holds requests while it waits for a missing member to raise its feature level.
-TEST_P(DrainOfARelayHost, WaitsForACommandThatItHolds) {
-  TestGroup young(4, InTwoShards);
-  young.Cut({NodeId(GetParam())});
-  young.Advance(2'000'000);
-  TestClient& client = young.at(1).Connect(PortKind::kProxy);
-  ASSERT_EQ(Exchange(young, young.at(1), client, "INCR a\r\n"), "");
-  uint64_t host = 2;
-  while (host == GetParam() || young.at(host).node().member().core().IsLeader()) ++host;
-  TestNode& stopping = young.at(host);
-  stopping.Input([&] { stopping.node().BeginDrain(); });
-  young.Advance(1'000'000);
-  EXPECT_FALSE(stopping.node().Drained());
-  young.Heal();
-  young.Advance(1'500'000);
-  EXPECT_EQ(client.received, ":1\r\n");
-  EXPECT_TRUE(stopping.node().Drained());
-}
-
 INSTANTIATE_TEST_SUITE_P(EachMember, DrainOfARelayHost, ::testing::Values(2, 3, 4));
 
 TEST(DrainAlone, NobodyCanBeRedirected) {

@@ -67,7 +67,9 @@ TEST(Events, TellAnElection) {
       names += std::string(one.event.name) + " ";
     }
     if (id == leader) {
-      EXPECT_TRUE(names.starts_with("campaigns elected serves ")) << names;
+      EXPECT_TRUE(
+          names.starts_with("campaigns elected feature-level-proposed feature-level serves "))
+          << names;
     } else {
       EXPECT_TRUE(names.ends_with("follows feature-level ")) << names;
     }
@@ -80,10 +82,8 @@ TEST(Events, RaftEventsShowsTheNewest) {
   TestClient& client = node.Connect();
   EXPECT_EQ(node.Send(client, "RAFT EVENTS 0\r\n"), "*0\r\n");
   const std::string one = node.Send(client, "RAFT EVENTS 1\r\n");
-  EXPECT_TRUE(one.starts_with("*1\r\n*10\r\n$4\r\ntime\r\n$24\r\n")) << one;
-  EXPECT_TRUE(one.ends_with("$5\r\nevent\r\n$13\r\nfeature-level\r\n$5\r\nlevel\r\n:" +
-                            std::to_string(store::kFeatureLevel) + "\r\n$5\r\nindex\r\n:2\r\n"))
-      << one;
+  EXPECT_TRUE(one.starts_with("*1\r\n*8\r\n$4\r\ntime\r\n$24\r\n")) << one;
+  EXPECT_TRUE(one.ends_with("$5\r\nevent\r\n$6\r\nserves\r\n$6\r\ncommit\r\n:2\r\n")) << one;
   EXPECT_TRUE(node.Send(client, "RAFT EVENTS\r\n").starts_with("*5\r\n"));
   EXPECT_TRUE(node.Send(client, "RAFT EVENTS -1\r\n").starts_with("-ERR value is out of range"));
   EXPECT_TRUE(node.Send(client, "RAFT EVENTS x\r\n").starts_with("-ERR value is not an integer"));

@@ -16,8 +16,8 @@ namespace kvorum::server {
 namespace {
 
 constexpr const char* kSyntax = "-ERR syntax error\r\n";
+constexpr store::FeatureLevel kOld = store::kMinimumLevel;
 constexpr Micros kAWhile = 1'000'000;
-// By then, a node no longer expects the first level to rise.
 constexpr Micros kSettled = 10'000'000;
 
 std::string Ask(TestGroup& group, uint64_t node, const std::string& line,
@@ -30,9 +30,9 @@ store::FeatureLevel LevelOf(TestGroup& group, uint64_t id) {
 }
 
 // Node 3 holds the level back, or runs an older release.
-void Hold(Config& config) { config.feature_level_max = config.node_id == NodeId(3) ? 1 : 0; }
+void Hold(Config& config) { config.feature_level_max = config.node_id == NodeId(3) ? kOld : 0; }
 void Old(Config& config) {
-  config.feature_level_known = config.node_id == NodeId(3) ? 1 : store::kFeatureLevel;
+  config.feature_level_known = config.node_id == NodeId(3) ? kOld : store::kFeatureLevel;
 }
 
 // A write that came with the newest level. It is refused before it is executed, so it needs no
@@ -59,7 +59,7 @@ TEST(FeatureLevel, IsRaisedByItself) {
   for (const EventLog::Recorded& one : group.at(leader).node().events().recent()) {
     names += std::string(one.event.name) + " ";
   }
-  EXPECT_TRUE(names.ends_with("serves feature-level-proposed feature-level ")) << names;
+  EXPECT_TRUE(names.ends_with("feature-level-proposed feature-level serves ")) << names;
 }
 
 TEST(FeatureLevel, WaitsForTheLast) {
@@ -67,11 +67,8 @@ TEST(FeatureLevel, WaitsForTheLast) {
     TestGroup group(3, change);
     const uint64_t leader = group.ElectLeader();
     group.Advance(kSettled);
-    for (uint64_t id = 1; id <= 3; ++id) EXPECT_EQ(LevelOf(group, id), 1) << id;
-    EXPECT_EQ(Ask(group, leader, "SET k w IFEQ v"), kSyntax);
-    const Index before = group.at(leader).node().member().core().log().last_index();
-    Ask(group, leader, "SET k w IFEQ v");
-    EXPECT_EQ(group.at(leader).node().member().core().log().last_index(), before);
+    for (uint64_t id = 1; id <= 3; ++id) EXPECT_EQ(LevelOf(group, id), kOld) << id;
+    EXPECT_EQ(Ask(group, leader, "SET k v"), "+OK\r\n");
   }
 }
 
@@ -101,7 +98,7 @@ TEST(FeatureLevel, IsLetGoAtRunTime) {
   const uint64_t leader = group.ElectLeader();
   group.Advance(kAWhile);
   EXPECT_EQ(Ask(group, 3, "CONFIG GET feature-level-max"),
-            "*2\r\n$17\r\nfeature-level-max\r\n$1\r\n1\r\n");
+            "*2\r\n$17\r\nfeature-level-max\r\n$2\r\n13\r\n");
   EXPECT_EQ(Ask(group, 3, "CONFIG SET feature-level-max 0"), "+OK\r\n");
   group.Advance(kAWhile);
   EXPECT_EQ(LevelOf(group, leader), store::kFeatureLevel);
@@ -111,34 +108,16 @@ TEST(FeatureLevel, IsLetGoAtRunTime) {
 TEST(FeatureLevel, IsHeldAtRunTime) {
   TestGroup group(3, Hold);
   const uint64_t leader = group.ElectLeader();
-  // Until then, the other nodes hold requests for a raise.
-  group.Advance(Micros{group.at(leader).config().election_park_timeout_ms} * 1000);
+  group.Advance(kAWhile);
   const uint64_t other = leader == 1 ? 2 : 1;
   const replica::Member& member = group.at(leader).node().member();
   EXPECT_EQ(member.FeatureOf(NodeId(other)), store::kFeatureLevel);
-  EXPECT_EQ(Ask(group, other, "CONFIG SET feature-level-max 1"), "+OK\r\n");
+  EXPECT_EQ(Ask(group, other, "CONFIG SET feature-level-max 13"), "+OK\r\n");
   group.Advance(1'000);
-  EXPECT_EQ(member.FeatureOf(NodeId(other)), 1);
+  EXPECT_EQ(member.FeatureOf(NodeId(other)), kOld);
   EXPECT_EQ(Ask(group, 3, "CONFIG SET feature-level-max 0"), "+OK\r\n");
   group.Advance(2 * kAWhile);
-  EXPECT_EQ(LevelOf(group, leader), 1);
-}
-
-TEST(FeatureLevel, ANewClusterHoldsNewerCommandsUntilItsLevelRises) {
-  TestGroup group(3, Hold);
-  const uint64_t leader = group.ElectLeader();
-  const uint64_t follower = leader == 1 ? 2 : 1;
-  EXPECT_EQ(LevelOf(group, follower), 1);
-  TestNode& node = group.at(follower);
-  TestClient& direct = node.Connect(PortKind::kCluster);
-  TestClient& proxy = node.Connect(PortKind::kProxy);
-  EXPECT_EQ(Exchange(group, node, direct, "SET k w IFEQ v\r\nSET k w IFEQ\r\n"), "");
-  EXPECT_EQ(Exchange(group, node, proxy, "SET k w IFEQ v\r\n"), "");
-  EXPECT_EQ(Ask(group, 3, "CONFIG SET feature-level-max 0"), "+OK\r\n");
-  group.Advance(kAWhile);
-  const std::string replies = Exchange(group, node, direct, "");
-  EXPECT_TRUE(replies.starts_with("-MOVED") && replies.ends_with(kSyntax)) << replies;
-  EXPECT_EQ(Exchange(group, node, proxy, ""), "$-1\r\n");
+  EXPECT_EQ(LevelOf(group, leader), kOld);
 }
 
 TEST(FeatureLevel, OlderNodesAreNotTakenIn) {
@@ -152,8 +131,7 @@ TEST(FeatureLevel, OlderNodesAreNotTakenIn) {
                                " and newer can do; node 4 ";
   const std::string advice =
       ": start it with a newer release (by hand: RAFT ADD id address LEVEL " + newest + ")\r\n";
-  EXPECT_EQ(Ask(group, leader, add),
-            in_force + "does not say that it can, as older releases do not" + advice);
+  EXPECT_EQ(Ask(group, leader, add), in_force + "does not say that it can" + advice);
   EXPECT_EQ(Ask(group, leader, add + " LEVEL 1"), in_force + "can do level 1 at most" + advice);
   EXPECT_NE(group.at(leader).logged().back().find("a node is not taken in"), std::string::npos);
   EXPECT_EQ(Ask(group, leader, add + " LEVEL x"),
@@ -166,7 +144,7 @@ TEST(FeatureLevel, AndTheyAreBeforeIt) {
   TestGroup group(3, Hold);
   const uint64_t leader = group.ElectLeader();
   group.Advance(kAWhile);
-  EXPECT_EQ(Ask(group, leader, "RAFT ADD 4 10.0.0.4:7004@17004"), "+OK\r\n");
+  EXPECT_EQ(Ask(group, leader, "RAFT ADD 4 10.0.0.4:7004@17004 LEVEL 13"), "+OK\r\n");
 }
 
 TEST(FeatureLevel, IsShown) {
@@ -175,33 +153,69 @@ TEST(FeatureLevel, IsShown) {
   group.Advance(kAWhile);
   const std::string newest = ":" + std::to_string(store::kFeatureLevel) + "\r\n";
   EXPECT_NE(Ask(group, leader, "RAFT INFO")
-                .find("$13\r\nfeature_level\r\n:1\r\n$23\r\nfeature_level_supported\r\n" + newest +
+                .find("$13\r\nfeature_level\r\n:13\r\n$23\r\nfeature_level_supported\r\n" + newest +
                       "$17\r\nfeature_level_max\r\n:0\r\n"),
             std::string::npos);
   EXPECT_NE(Ask(group, leader, "RAFT NODES").find("$17\r\nfeature_level_max\r\n" + newest),
             std::string::npos);
 }
 
-class BelowNewCommands : public ThreeNodes {
- protected:
-  BelowNewCommands()
-      : ThreeNodes(
-            [](Config& config) { config.feature_level_max = store::kNewCommandsLevel - 1; }) {}
-};
-
-TEST_F(BelowNewCommands, ATransactionWithOneIsAbortedAtEveryNode) {
-  for (const uint64_t id : {leader, follower}) {
-    const std::string replies = At(id).Patiently("MULTI\nINCR n\nDELEX k\nEXEC\nEXISTS n");
-    EXPECT_NE(replies.find("-EXECABORT"), std::string::npos) << id;
-    EXPECT_TRUE(replies.ends_with(":0\r\n")) << id;
-  }
+void HoldBelowMinimum(Config& config) {
+  config.feature_level_max = config.node_id == NodeId(3) ? kOld - 1 : 0;
 }
 
-TEST_F(BelowNewCommands, AScriptIsJudgedAsOlderNodesJudgeIt) {
-  const Client client = At(leader);
-  (void)client.Patiently("ACL SETUSER writer on nopass %W~* +@all\nAUTH writer any");
-  EXPECT_EQ(client.Patiently("EVAL \"return redis.pcall('SET', 'k', 1, 'IFNE', 2).err\" 0"),
-            "$16\r\nERR syntax error\r\n");
+TEST(BelowTheMinimum, RequestsWaitForTheConversion) {
+  TestGroup group(3, HoldBelowMinimum);
+  group.Advance(kAWhile / 2);
+  std::vector<TestClient*> clients;
+  for (uint64_t id = 1; id <= 3; ++id) {
+    clients.push_back(&group.at(id).Connect(PortKind::kProxy));
+    EXPECT_EQ(Exchange(group, group.at(id), *clients.back(), "JSON.SET d $ 1\r\n"), "");
+  }
+  EXPECT_EQ(Ask(group, 3, "CONFIG SET feature-level-max 0"), "+OK\r\n");
+  group.Advance(kAWhile);
+  for (uint64_t id = 1; id <= 3; ++id)
+    EXPECT_EQ(Exchange(group, group.at(id), *clients[id - 1], ""), "+OK\r\n");
+}
+
+TEST(BelowTheMinimum, NoRequestIsServedAndEachNodeSaysWhy) {
+  TestGroup group(3, HoldBelowMinimum);
+  group.Advance(kAWhile / 2);
+  const uint64_t leader = group.at(1).node().member().core().leader().value();
+  for (uint64_t id = 1; id <= 3; ++id) {
+    for (const std::string line :
+         {"GET k", "SET k v", "EVAL 'return 1' 0", "MULTI\r\nSET k v\r\nEXEC", "ACL SETUSER u",
+          "CONFIG SET maxmemory 1"}) {
+      TestClient& client = group.at(id).Connect(PortKind::kProxy);
+      std::string replies = Exchange(group, group.at(id), client, line + "\r\n");
+      group.Advance(5 * kAWhile + 1'000);
+      replies += Exchange(group, group.at(id), client, "");
+      EXPECT_TRUE(replies.contains("-CLUSTERDOWN") &&
+                  replies.contains("kvorum-tool upgrade finalize"))
+          << id << line << replies;
+    }
+    const std::string info = Ask(group, id, "RAFT INFO");
+    EXPECT_TRUE(info.contains("ready\r\n:0\r\n")) << info;
+    EXPECT_TRUE(info.contains(id == 3 ? "level 1 is held" : "level 1 is too old")) << info;
+    EXPECT_EQ(group.at(id).node().member().core().options().priority, id == leader ? 100 : 0);
+  }
+  EXPECT_EQ(group.at(leader).node().member().core().log().last_index(), Index(1));
+}
+
+TEST(FeatureLevel, RulesForCategoriesWithoutCommandsAreKeptFromLevel14) {
+  TestGroup group(3, Hold);
+  const uint64_t follower = group.ElectLeader() % 3 + 1;
+  const auto rules = [&] {
+    group.Advance(kAWhile);
+    Ask(group, follower, "ACL SETUSER u +@all -@timeseries -@json -@array '(+@cms)'");
+    group.Advance(kAWhile);
+    return Ask(group, follower, "ACL LIST");
+  };
+  EXPECT_TRUE(rules().ends_with("+@all -@json (resetchannels -@all)\r\n"));
+  EXPECT_EQ(Ask(group, 3, "CONFIG SET feature-level-max 0"), "+OK\r\n");
+  const std::string kept = rules();
+  EXPECT_TRUE(kept.contains("+@all -@timeseries -@json -@array (") && kept.ends_with("+@cms)\r\n"))
+      << kept;
 }
 
 }  // namespace

@@ -57,7 +57,7 @@ class OperatorStory {
     if (choice < 14) return Restart(id);
     if (choice < 18) return EditTemplate(id, kKeys[rng_.Below(std::size(kKeys) - 1)]);
     if (choice < 19) return EditGeneratedLines(id);
-    if (shape_.sharded || shape_.level != 0) return;
+    if (shape_.sharded) return;
     backup_ ? Restore() : BackUp();
   }
 
@@ -184,8 +184,6 @@ void RunStories(FileCluster::Shape shape, uint64_t seeds) {
 TEST(FileEditsModel, OneNode) { RunStories({.nodes = 1}, 10); }
 TEST(FileEditsModel, ThreeNodes) { RunStories({}, 30); }
 TEST(FileEditsModel, ThreeShards) { RunStories({.sharded = true}, 10); }
-// Several nodes would repeat each other's edits at this level.
-TEST(FileEditsModel, OneNodeAtLevel9) { RunStories({.nodes = 1, .level = 9}, 10); }
 
 }  // namespace
 }  // namespace kvorum::server

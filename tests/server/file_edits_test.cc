@@ -3,6 +3,8 @@
 // The cases of file edits that the model test does not draw, and what the server log says.
 #include <gtest/gtest.h>
 
+#include "base/coding.h"
+#include "base/crc32c.h"
 #include "server/config/baseline.h"
 #include "server/config/limits.h"
 #include "tests/server/file_cluster.h"
@@ -16,8 +18,12 @@ const Values kSecond{{"user shop", "second"}, {"maxmemory", "200000000"}};
 // Leaves what release 0.4.0 would have written.
 void DowngradeBaseline(FileCluster& cluster) {
   disk::MemoryFiles& files = cluster.world().at(1).files();
-  const std::string bytes = files.Contents(kBaselineFile);
-  files.Resize(kBaselineFile, bytes.find("baseline v1"));
+  const Baseline baseline = Baseline::Decode(files.Contents(kBaselineFile)).value();
+  std::string text;
+  for (const auto& [key, value] : baseline.lines) {
+    if (store::FindSetting(key) != nullptr) text.append(key).append(" ").append(value).append("\n");
+  }
+  ASSERT_TRUE(disk::ReplaceFile(files, "", kBaselineFile, text).ok());
 }
 
 TEST(FileEdit, IsLoggedByNameAndSkippedElsewhere) {
@@ -172,7 +178,7 @@ TEST(FileEdit, ARestoredNodeOnlyAddsAUserThatNoFileHad) {
 
 TEST(FileEdit, AFileThatAnOlderReleaseHasRewrittenMayBePutBack) {
   for (int variant = 0; variant < 4; ++variant) {
-    FileCluster cluster({.nodes = 1, .acl_file = variant % 2 == 1, .level = 9}, kFirst);
+    FileCluster cluster({.nodes = 1, .acl_file = variant % 2 == 1}, kFirst);
     const Values changes{{"user made", "pw"}, {"user shop", "new"}, {"hll-sparse-max-bytes", "9"}};
     for (const auto& [key, value] : changes) cluster.Set(1, key, value);
     cluster.Rewrite(1);
@@ -190,14 +196,35 @@ TEST(FileEdit, AFileThatAnOlderReleaseHasRewrittenMayBePutBack) {
 }
 
 TEST(FileEdit, AppliesAtAnUpgradeIfTheFileStillHasGeneratedLines) {
-  FileCluster cluster({.nodes = 1, .level = 9}, kFirst);
+  FileCluster cluster({.nodes = 1}, kFirst);
   cluster.Set(1, "user made", "pw");
   cluster.Rewrite(1);
   DowngradeBaseline(cluster);
   cluster.EditLine(1, "user shop", "");
   cluster.Restart(1);
   EXPECT_TRUE(cluster.Has("user shop", "") && cluster.Has("user made", "pw"));
-  EXPECT_FALSE(cluster.world().at(1).node().machine().edit_history().exists());
+}
+
+// At the minimum level, @timeseries is dropped as @json is in the data of older releases.
+TEST(FileEdit, AUserGainsDroppedCategoriesUnlessACommandHasChangedIt) {
+  FileCluster cluster({.level = store::kMinimumLevel}, {});
+  for (const uint64_t id : {1, 2, 3}) {
+    cluster.EditLine(
+        id, "maxclients",
+        "100\nuser same on nopass +@all -@timeseries -@json\nuser changed on nopass +@all -@array");
+    cluster.Restart(id);
+  }
+  const auto list = [&cluster] { return cluster.Ask(2, "ACL LIST"); };
+  EXPECT_TRUE(list().contains("+@all -@json\r\n")) << list();
+  EXPECT_EQ(cluster.Ask(1, "ACL SETUSER changed off"), "+OK\r\n");
+  for (const uint64_t id : {1, 2, 3}) cluster.Ask(id, "CONFIG SET feature-level-max 0");
+  cluster.world().Advance(3'000'000);
+  EXPECT_TRUE(list().contains("+@all -@timeseries -@json\r\n")) << list();
+  EXPECT_TRUE(list().contains("user changed off") && !list().contains("@array")) << list();
+  EXPECT_TRUE(cluster.HasLogged(3, "user changed differs from its line"));
+  EXPECT_EQ(cluster.Ask(1, "ACL SETUSER same off"), "+OK\r\n");
+  for (const uint64_t id : {1, 2, 3}) cluster.Restart(id);
+  EXPECT_TRUE(list().contains("user same off")) << list();
 }
 
 TEST(FileEdit, ALineFromAclListInATemplateIsHandwritten) {
@@ -265,17 +292,6 @@ TEST(FileEdit, ARewriteThatCannotBeRecordedLeavesTheFile) {
   EXPECT_EQ(cluster.ConfigText(1), before);
 }
 
-TEST(FileEdit, ARefusedConfigSetLeavesNoLine) {
-  FileCluster cluster({.level = 8}, kFirst);
-  for (const uint64_t id : {1, 2, 3}) {
-    const std::string before = cluster.ConfigText(id);
-    EXPECT_TRUE(cluster.Ask(id, "CONFIG SET script-work-limit 9").starts_with("-ERR"));
-    EXPECT_TRUE(cluster.Ask(id, "CONFIG SET timeout 9 script-work-limit 9").starts_with("-ERR"));
-    cluster.Rewrite(id);
-    EXPECT_EQ(cluster.ConfigText(id), before);
-  }
-}
-
 TEST(FileEdit, ANodeWithoutUserLinesDoesNotAnnounceThem) {
   OneNode one;
   one.group().Advance(100'000);
@@ -293,9 +309,12 @@ TEST(BaselineFormat, GoldenBytes) {
                           {{true, {2}, {{"m", {std::nullopt, 3}}, {"n", {"v", 4}}}, {"i"}}}};
   const std::string bytes = baseline.Encode();
   EXPECT_EQ(bytes.substr(0, bytes.size() - 4),
-            "maxmemory -50\nbaseline v1\n\0\1\11maxmemory\00350%\1\1k\5"
+            "baseline v1\n\0\1\11maxmemory\00350%\1\1k\5"
             "\1\1\1\2\0\0\0\0\0\0\0\2\1m\3\0\1n\4\1\1v\1\1i"s);
   EXPECT_TRUE(Baseline::Decode(bytes) == baseline);
+  std::string released = "maxmemory -50\n" + bytes.substr(0, bytes.size() - 4);
+  PutU32(released, Crc32c(0, released));
+  EXPECT_TRUE(Baseline::Decode(released) == baseline);
   for (size_t i = 0; i < bytes.size(); ++i) {
     std::string corrupt = bytes;
     corrupt[i] ^= 1;

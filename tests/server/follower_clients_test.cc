@@ -26,11 +26,8 @@ std::string FieldIn(const std::string& info, const std::string& name) {
 
 class FollowerClients : public ThreeNodes {
  protected:
-  explicit FollowerClients(store::FeatureLevel level = store::kFeatureLevel)
-      : ThreeNodes([level](Config& config) {
-          config.proxy_role = ProxyRole::kStandalone;
-          config.feature_level_known = level;
-        }) {
+  FollowerClients()
+      : ThreeNodes([](Config& config) { config.proxy_role = ProxyRole::kStandalone; }) {
     group.Advance(300'000);
   }
   Client AtPort(uint64_t id) { return {group, group.at(id), group.at(id).Connect()}; }
@@ -225,19 +222,6 @@ TEST_F(FollowerClients, InfoHasTheFieldsOfMonitors) {
   EXPECT_GT(std::stoull(FieldIn(info, "used_memory_lua")), 0U);
   EXPECT_LE(std::stoull(FieldIn(info, "allocator_allocated")),
             std::stoull(FieldIn(info, "allocator_resident")));
-}
-
-class FollowerClientsOfAnOlderRelease : public FollowerClients {
- protected:
-  FollowerClientsOfAnOlderRelease() : FollowerClients(10) {}
-};
-
-TEST_F(FollowerClientsOfAnOlderRelease, ScriptsAndClientListAreAsReleased) {
-  EXPECT_TRUE(At(leader)
-                  .Patiently("EVAL \"return redis.call('INFO')\" 0")
-                  .starts_with("-ERR Unknown Redis command"));
-  At(leader)("CLIENT SETNAME worker");
-  EXPECT_EQ(CountOf("name=worker", At(follower)("CLIENT LIST")), 0U);
 }
 
 }  // namespace

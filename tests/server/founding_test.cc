@@ -74,14 +74,15 @@ TEST(Founding, ReadsWhatOthersSay) {
 TEST(Founding, ANodeThatWasKilledWhileItJoinedAsksAsTheSameNode) {
   disk::MemoryFiles files;
   const disk::Identity first{5, NodeId(4), 111};
-  EXPECT_FALSE(disk::NoteJoining(files, "", first).value().again);
-  const auto second = disk::NoteJoining(files, "", {5, NodeId(4), 222}).value();
-  EXPECT_TRUE(second.again);
-  EXPECT_EQ(second.identity, first);
-  EXPECT_FALSE(disk::NoteJoining(files, "", {5, NodeId(9), 333}).value().again) << "another node";
+  const auto noted = [&files](const disk::Identity& wanted) {
+    return disk::NoteJoining(files, "", wanted).value().incarnation;
+  };
+  EXPECT_EQ(noted(first), 111U);
+  EXPECT_EQ(noted({5, NodeId(4), 222}), 111U);
+  EXPECT_EQ(noted({5, NodeId(9), 333}), 333U) << "another node";
   EXPECT_TRUE(disk::ForgetJoining(files, "").ok());
   EXPECT_TRUE(disk::ForgetJoining(files, "").ok());
-  EXPECT_FALSE(disk::NoteJoining(files, "", {5, NodeId(9), 444}).value().again);
+  EXPECT_EQ(noted({5, NodeId(9), 444}), 444U);
 }
 
 TEST(Founding, APlaceMayNameTheDataDirectory) {

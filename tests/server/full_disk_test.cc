@@ -14,9 +14,6 @@ namespace {
 
 class FullDisk : public ThreeNodes {
  protected:
-  explicit FullDisk(store::FeatureLevel most = 0)
-      : ThreeNodes([most](Config& config) { config.feature_level_max = most; }) {}
-
   void SetFull(uint64_t id, bool is_full = true) {
     SetFree(id, group.at(id).config().min_free_disk_bytes / 2 * (is_full ? 1 : 100));
   }
@@ -245,20 +242,6 @@ TEST(SmallDisk, ASnapshotWaitsForTheRoomOfTheLogThatTheLastOneReplaced) {
   one.node().HoldCompaction(false);
   EXPECT_EQ(AwaitReply(one, client, ""), "+OK\r\n");
   EXPECT_EQ(one.node().node().member().taker().stats().failed.Get(), 0U);
-}
-
-class FullDiskBesideOlderReleases : public FullDisk {
- protected:
-  FullDiskBesideOlderReleases() : FullDisk(store::kFitnessLevel - 1) {}
-};
-
-TEST_F(FullDiskBesideOlderReleases, OnlyThePriorityTellsWhoHasRoom) {
-  for (const uint64_t id : {leader, follower, third}) SetFull(id);
-  EXPECT_EQ(LeaderAfter(2), leader);
-  EXPECT_EQ(group.at(third).node().member().core().options().fitness, raft::Fitness::kUnknown);
-  SetFull(third, false);
-  EXPECT_EQ(LeaderAfter(1), third);
-  EXPECT_EQ(TermNow(), first_term + 1);
 }
 
 }  // namespace

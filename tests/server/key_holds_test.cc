@@ -200,24 +200,5 @@ TEST_F(MigrateInUse, AnUndeclaredKeyThatKeepsChangingStaysAndIsReleased) {
   EXPECT_EQ(writer("INCR b"), ":9\r\n");
 }
 
-class MigrateBesideOlderShard : public MigrateInUse {
- protected:
-  MigrateBesideOlderShard()
-      : MigrateInUse([](Config& config) {
-          if (config.node_id == NodeId(1))
-            config.feature_level_known = store::kMigrateHoldLevel - 1;
-        }) {}
-};
-
-TEST_F(MigrateBesideOlderShard, AChangedKeyIsSentAgain) {
-  for (const uint64_t from : Routes()) {
-    At(1)("SET b old");
-    const Client mover = Migrate(from);
-    EXPECT_EQ(At(1)("SET b new"), "+OK\r\n");
-    EXPECT_EQ(Accept(mover, "old"), "");
-    EXPECT_EQ(Accept(mover, "new"), "+OK\r\n");
-  }
-}
-
 }  // namespace
 }  // namespace kvorum::server

@@ -33,34 +33,24 @@ class MemoryLimits : public ThreeNodes {
   }
 };
 
-// The parameter is the feature level.
-class FullServer : public testing::WithParamInterface<int>, public ThreeNodes {
- protected:
-  FullServer()
-      : ThreeNodes([](Config& config) {
-          config.feature_level_max = static_cast<store::FeatureLevel>(GetParam());
-        }) {}
-};
+using FullServer = ThreeNodes;
 
-TEST_P(FullServer, AcceptsTheCommandsThatDrainIt) {
+TEST_F(FullServer, AcceptsTheCommandsThatDrainIt) {
   const Client client = At(follower);
   const auto is_refused = [&client](const std::string& lines) {
     return CountIn(client.Patiently(lines), "OOM ") > 0;
   };
-  const bool is_older = GetParam() < store::kDrainLevel;
   ASSERT_EQ(client.Patiently("HSET h f v\nCONFIG SET maxmemory 1"), ":1\r\n+OK\r\n");
   for (const char* const lines :
        {"SCRIPT LOAD 'return 1'", "MULTI\nSCRIPT LOAD 'return 2'\nEXEC", "HEXPIRE h 99 FIELDS 1 f",
         "MULTI\nHPEXPIRE h 99000 FIELDS 1 f\nEXEC",
         R"lua(EVAL "redis.call('HEXPIREAT', 'h', 2000000000, 'FIELDS', 1, 'f')" 1 h)lua"}) {
-    EXPECT_EQ(is_refused(lines), is_older) << lines;
+    EXPECT_FALSE(is_refused(lines)) << lines;
   }
   EXPECT_TRUE(is_refused("MULTI\nSCRIPT LOAD 'return 3'\nSET k v\nEXEC"));
   ASSERT_EQ(client.Patiently("CONFIG SET maxmemory 0 maxmemory-hard 1"), "+OK\r\n");
-  EXPECT_EQ(is_refused("SCRIPT LOAD 'return 4'"), is_older);
+  EXPECT_FALSE(is_refused("SCRIPT LOAD 'return 4'"));
 }
-
-INSTANTIATE_TEST_SUITE_P(ByLevel, FullServer, testing::Values(11, 12));
 
 TEST(MemoryCeiling, FollowsMaxmemoryAndTheMachine) {
   EXPECT_EQ(Headroom({}), store::kNoLimit);
@@ -147,25 +137,6 @@ TEST_F(MemoryLimits, TheWorkLimitHoldsForWritesAndReadsOnEachNode) {
   }
   EXPECT_EQ(At(leader)("CONFIG SET script-work-limit 0"), "+OK\r\n");
   EXPECT_EQ(At(leader)("EVAL 'for i = 1, 1e7 do end return 1' 0"), ":1\r\n");
-}
-
-TEST(MemoryLimitsOfMixedReleases, WaitForTheFeatureLevel) {
-  TestGroup group(3, [](Config& config) {
-    if (config.node_id == NodeId(3)) config.feature_level_known = store::kGroupsLevel;
-    config.settings[static_cast<size_t>(store::Setting::kMaxmemoryHard)] = 1'000'000;
-    config.settings[static_cast<size_t>(store::Setting::kMaxmemory)] = 50'000'000;
-  });
-  group.ElectLeader();
-  group.Advance(1'000'000);
-  TestClient& client = group.at(1).Connect(PortKind::kProxy);
-  const auto ask = [&](const std::string& line) {
-    return Exchange(group, group.at(1), client, line + "\r\n");
-  };
-  EXPECT_EQ(ask("SETRANGE k 2000000 x"), ":2000001\r\n");
-  EXPECT_TRUE(
-      ask("CONFIG SET script-work-limit 5").ends_with("must run Kvorum 0.4.0 or newer\r\n"));
-  // The setting that older nodes lack does not keep the others from taking effect.
-  EXPECT_EQ(group.at(3).node().machine().settings().Get(store::Setting::kMaxmemory), 50'000'000);
 }
 
 TEST_F(MemoryLimits, SubscribersAreDisconnectedWhenAScriptFloodsThem) {

@@ -173,18 +173,5 @@ TEST_F(OneServer, TheSlowlogNamesTheClientOfAForwardedCommand) {
   expect_logged(third, "b");
 }
 
-class OneServerHeldBack : public OneServer {
- protected:
-  OneServerHeldBack()
-      : OneServer([](Config& config) { config.feature_level_max = store::kBoundsLevel; }) {}
-};
-
-TEST_F(OneServerHeldBack, EachNodeCountsItsOwn) {
-  AtEachNode("SUBSCRIBE c");
-  EXPECT_EQ(
-      At(leader)("PUBSUB NUMSUB c\nPUBLISH c m\nEVAL \"return redis.call('PUBLISH', 'c', 'm')\" 0"),
-      Count(1) + ":1\r\n:0\r\n");
-}
-
 }  // namespace
 }  // namespace kvorum::server

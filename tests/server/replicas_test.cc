@@ -96,12 +96,6 @@ TEST_F(Psync, WrongRequestsAreRefused) {
   EXPECT_FALSE(StreamAt(leader).on());
 }
 
-TEST(PsyncLevel, NothingEntersTheLogBeforeIt) {
-  OneNode one([](Config& config) { config.feature_level_max = store::kReplicasLevel - 1; });
-  EXPECT_TRUE(one.Send(one.Connect(), "SYNC\n").starts_with("-NOMASTERLINK replicas need"));
-  EXPECT_TRUE(one.Send(one.Connect(), "RAFT RESUME-EXPIRY\n").starts_with("-ERR unknown"));
-}
-
 }  // namespace
 
 }  // namespace kvorum::server

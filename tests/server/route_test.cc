@@ -86,8 +86,6 @@ TEST(SlotRoutes, WithDefaultSettings) {
       {kDbSize, kSharded, "local all local local ERR"},
       {kDbSize, With(kSharded, &Ownership::coverage, Coverage::kUnknown),
        "local wait local local ERR"},
-      {kDbSize, With(kSharded, &Ownership::coverage, Coverage::kUnsupported),
-       "local ERR local local ERR"},
       {kDbSize, With(kSharded, &Ownership::awaits_slots, true), "wait all back wait ERR"},
       {With(kDbSize, &Command::form, Command::Form::kExec), kSharded, "local ERR local local ERR"},
       {kFlushAll, kSharded, "local proxy-split-commands local local ERR"},

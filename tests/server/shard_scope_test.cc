@@ -11,12 +11,11 @@ namespace {
 
 class ShardScope : public ShardedNodes {
  protected:
-  explicit ShardScope(store::FeatureLevel first_shard = store::kFeatureLevel)
-      : ShardedNodes([first_shard](Config& config) {
+  ShardScope()
+      : ShardedNodes([](Config& config) {
           // The other nodes must follow the decisions of these.
           config.proxy_all_events = config.node_id <= NodeId(2) || config.node_id == NodeId(7);
           config.proxy_role = ProxyRole::kStandalone;
-          if (config.node_id == NodeId(1)) config.feature_level_known = first_shard;
         }) {}
 
   static bool IsRefused(const std::string& reply) {
@@ -116,16 +115,6 @@ TEST_F(ShardScope, ScriptsOutliveTheirRetiredShard) {
   group.Cut({NodeId(7)});
   EXPECT_EQ(client(CallInTransaction("return 0", "c")), "+OK\r\n+QUEUED\r\n*1\r\n:0\r\n");
   EXPECT_EQ(client(CallInTransaction("return 299", "b")), "+OK\r\n+QUEUED\r\n*1\r\n:299\r\n");
-}
-
-class ScopeOfOlderShard : public ShardScope {
- protected:
-  ScopeOfOlderShard() : ShardScope(store::kCaptureLevel - 1) {}
-};
-
-TEST_F(ScopeOfOlderShard, ItRefusesNoScriptAndHasNoRules) {
-  for (const uint64_t at : {1U, 2U, 7U}) EXPECT_EQ(At(at)(InScript("FLUSHDB")), "+OK\r\n");
-  EXPECT_EQ(At(7)("XCAPTURES"), "*0\r\n");
 }
 
 TEST(ScopeOfOneShard, NothingIsRefused) {

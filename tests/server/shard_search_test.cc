@@ -205,19 +205,5 @@ TEST_F(ShardSearchTest, AClientThatLeavesEndsItsQuery) {
   EXPECT_EQ(RunningQueries(), 0U);
 }
 
-class ShardSearchBesideAnOlderShard : public ShardedNodes {
- protected:
-  ShardSearchBesideAnOlderShard()
-      : ShardedNodes([](Config& config) {
-          if (config.node_id == NodeId(7)) config.feature_level_known = store::kModulesLevel - 1;
-        }) {}
-};
-
-TEST_F(ShardSearchBesideAnOlderShard, QueriesNameTheShard) {
-  EXPECT_EQ(At(2)("FT.CREATE i SCHEMA n TAG"), "+OK\r\n");
-  for (const std::string line : {"FT.SEARCH i *", "FT.INFO i", "FT.DROPINDEX i DD"})
-    EXPECT_TRUE(At(2)(line).ends_with("the one with slots 7365 lacks it\r\n")) << line;
-}
-
 }  // namespace
 }  // namespace kvorum::server

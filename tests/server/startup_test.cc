@@ -66,12 +66,8 @@ std::string JoinWithReplies(const std::vector<std::string>& replies) {
 
 TEST(StartupTexts, ThatAJoiningNodeUnderstands) {
   const std::string member = "-ERR this id is a member already";
-  EXPECT_EQ(JoinWithReplies({"-ERR syntax error", "-ERR wrong number of arguments", "+OK"}),
-            "8 6 4 ok");
   EXPECT_EQ(JoinWithReplies({"-ERR the change was not made", "-ERR only the leader", "+OK"}),
             "8 8 8 ok");
-  EXPECT_EQ(JoinWithReplies({"-ERR syntax error", "-INDOUBT", member}), "8 6 6 ok");
-  EXPECT_EQ(JoinWithReplies({"-ERR syntax error", member}), "8 6 refused");
   EXPECT_EQ(JoinWithReplies({"-INDOUBT", member}), "8 8 refused");
 }
 

@@ -290,17 +290,5 @@ TEST_F(WaiterOrder, AFollowerThatKeepsDelayingWritesIsLeftOutForAWhile) {
   EXPECT_EQ(waiters[1].Heard(), Popped("l", "c"));
 }
 
-class WaitersOfAnOlderRelease : public ThreeNodes {
- protected:
-  WaitersOfAnOlderRelease() : ThreeNodes([](Config& config) { config.feature_level_known = 10; }) {}
-};
-
-TEST_F(WaitersOfAnOlderRelease, AFollowerPopsWhenItHasAppliedThePush) {
-  const Client waiter = At(follower);
-  EXPECT_EQ(waiter.Patiently("BLPOP l 0"), "");
-  (void)At(leader).Patiently("RPUSH l a");
-  EXPECT_EQ(waiter.Heard(), Multibulk({"l", "a"}));
-}
-
 }  // namespace
 }  // namespace kvorum::server

@@ -139,13 +139,5 @@ TEST_F(WarmCache, AMemberThatCatchesUpFromTheLogCopiesTheAges) {
   EXPECT_LE(std::stoi(cluster().Ask(absent, "OBJECT IDLETIME read1").substr(1)), 6);
 }
 
-TEST_F(WarmCache, NothingIsCopiedWhileAnOlderReleaseMayRun) {
-  Begin("allkeys-lru", {.level = store::kWarmUpLevel - 1});
-  cluster().Restart(1);
-  world().Advance(kPauseUs);
-  EXPECT_FALSE(world().at(1).node().IsWarmingUp());
-  EXPECT_FALSE(cluster().HasLogged(1, "copied the ages"));
-}
-
 }  // namespace
 }  // namespace kvorum::server

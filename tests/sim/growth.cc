@@ -35,7 +35,7 @@ void Growth::Try(Branch branch, const raft::Configuration::Ids& founders) {
     server::Node& node = world_.node(leader).node();
     const raft::Core& core = node.member().core();
     const bool applied = node.machine().applied() >= core.configuration_index();
-    if (!applied || node.machine().feature_level() < store::kGroupsLevel) return;
+    if (!applied || !node.machine().meets_minimum()) return;
     for (const NodeId id : founders) {
       if (core.configuration().Contains(id)) continue;
       if (!world_.HasFounded(id))

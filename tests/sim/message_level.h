@@ -9,7 +9,7 @@
 
 namespace kvorum::sim {
 
-// The lowest feature level that a release must support to decode the message
+// The lowest feature level, from the minimum on, that a release must support to decode the message
 // (docs/formats/peer.md). The contents of log entries and snapshots are not examined: the log's own
 // feature level covers them.
 [[nodiscard]] store::FeatureLevel LowestLevelToDecode(const server::PeerMessage& message);

@@ -180,7 +180,6 @@ Plan Plan::Growing(uint64_t seed) {
   plan.divisions = {rng.Between(0, plan.chaos_us / 3)};
   while (rng.OneIn(1, 2)) plan.divisions.push_back(rng.Between(plan.chaos_us / 4, plan.chaos_us));
   plan.loses_a_disk = plan.nodes >= 3 && rng.OneIn(1, 4);
-  plan.old_level = rng.OneIn(1, 2) ? store::kGroupsLevel : store::kFencedRelayLevel;
   plan.faults = MakeSchedule(plan);
   return plan;
 }

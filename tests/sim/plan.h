@@ -80,8 +80,8 @@ struct Fault {
 // (store/keyspace/feature.h); this one, held back by feature-level-max, so that it can be taken
 // back; or this one.
 enum class Release : uint8_t { kOld, kHeld, kNew };
-// What kOld can do, and to what kHeld is held. SET ... IFEQ tells clients whether more is in force.
-inline constexpr store::FeatureLevel kOldLevel = store::kIfeqLevel - 1;
+// What kOld can do, and to what kHeld is held.
+inline constexpr store::FeatureLevel kOldLevel = store::kMinimumLevel;
 
 struct Plan {
   uint64_t seed = 1;
@@ -111,7 +111,6 @@ struct Plan {
   // one: a newer one, or an older one in place of one that is held back. Healed nodes are new.
   Release release = Release::kNew;
   bool upgrades = false;
-  store::FeatureLevel old_level = kOldLevel;  // plans with shards need a higher one
 
   // network; loss and duplication are of Raft messages
   int loss_percent = 0;

@@ -42,12 +42,6 @@ void ReadsOverADistance(Lab& lab) {
              "a follower needs one round trip");
 }
 
-void ReleasedNodesKeepTheShortLease(Lab& lab) {
-  lab.plan.release = Release::kOld;
-  const NodeId leader = BeginFarApart(lab);
-  lab.Expect(TimeOfRead(lab, leader) >= kRoundTripUs, "each read asks a majority");
-}
-
 // The watcher fails the run if the node votes while the leader's lease lasts.
 void RestartForgetsALongPromise(Lab& lab) {
   lab.plan.drift_percent = 0;
@@ -79,7 +73,6 @@ void FailoverInFewRoundTrips(Lab& lab) {
 
 constexpr Scenario kScenarios[] = {
     {210, "reads over a distance", ReadsOverADistance},
-    {210, "released nodes keep the short lease", ReleasedNodesKeepTheShortLease},
     {211, "a restart forgets a long promise", RestartForgetsALongPromise},
     {212, "failover over a distance", FailoverInFewRoundTrips},
 };

@@ -134,16 +134,6 @@ void TransferOutlastsSnapshots(Lab& lab) {
   lab.Untap();
 }
 
-void ShortLogForARollback(Lab& lab) {
-  lab.plan.release = Release::kHeld;
-  lab.plan.old_level = store::kLongLogLevel - 1;
-  const NodeId leader = BeginWithLongLog(lab);
-  WritePercent(lab, leader, 80);
-  for (const NodeId id : lab.world().Ids())
-    lab.Expect(MemberAt(lab, id).stored_log().bytes < 2 * lab.plan.snapshot_log_bytes,
-               "a short log");
-}
-
 // With room for 2.2 times the data and a tenth of it for the log, or with some more.
 void LongLogYieldsToTheDisk(Lab& lab) {
   constexpr uint64_t kValues = 150;
@@ -170,7 +160,6 @@ constexpr Scenario kLogScenarios[] = {
     {231, "members take their snapshots in turn", SnapshotsInTurn},
     {232, "an old segment is corrupt", OldSegmentRots},
     {233, "a snapshot transfer outlasts newer snapshots", TransferOutlastsSnapshots},
-    {234, "the log stays short while a rollback is possible", ShortLogForARollback},
     {235, "the log yields to a small disk", LongLogYieldsToTheDisk},
     {236, "a node that replays its log forwards stale reads", StaleReadDuringAReplay},
 };

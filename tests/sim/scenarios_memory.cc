@@ -24,23 +24,13 @@ class FillingShard {
     lab.plan.log_memory_bytes = kLogCacheBytes;
   }
 
-  // In a quarter of the runs, the nodes report only their limits, so they must use equal memory.
-  // Values from SET have no spare room that a restart would drop on one node.
   void BeginWithUnequalNodes() {
-    const bool reports = !lab_.rng.OneIn(1, 4);
-    if (!reports) {
-      lab_.plan.old_level = store::kOverheadLevel - 1;
-      lab_.plan.release = Release::kHeld;
-      lab_.plan.snapshot_log_bytes = 4 * kMiB << lab_.rng.Below(3);
-      sends_values_ = true;
-      command_ = "$3\r\nSET";
-    }
     lab_.Begin();
     for (const NodeId id : lab_.world().Ids()) {
       const uint64_t limit = (24 + lab_.rng.Below(16)) * kMiB;
       // With more overhead, a cache would have to give up over half of its size.
       const uint64_t most = limit / 3 - FullLogBytes();
-      lab_.node(id).LimitMemory(limit, reports ? kMiB + lab_.rng.Below(most) : 2 * kMiB);
+      lab_.node(id).LimitMemory(limit, kMiB + lab_.rng.Below(most));
     }
     lab_.Run(kLimitIsNoticedUs);
   }
@@ -105,7 +95,7 @@ class FillingShard {
     const std::string key = "big" + std::to_string(++keys_);
     const std::string size = std::to_string(size_);
     if (!sends_values_) return "SETRANGE " + key + " " + size + " x";
-    return "*3\r\n" + command_ + "\r\n$" + std::to_string(key.size()) + "\r\n" + key + "\r\n$" +
+    return "*3\r\n$6\r\nAPPEND\r\n$" + std::to_string(key.size()) + "\r\n" + key + "\r\n$" +
            size + "\r\n" + std::string(size_, 'x');
   }
   [[nodiscard]] uint64_t FullLogBytes() const { return sends_values_ ? kLogCacheBytes : 0; }
@@ -126,7 +116,6 @@ class FillingShard {
 
   Lab& lab_;
   bool sends_values_;  // or else small entries make large values
-  std::string command_ = "$6\r\nAPPEND";
   uint64_t keys_ = 0;
   uint64_t size_ = 60'000;
 };

@@ -348,22 +348,6 @@ void StoppingNodeAwaitsTheReceipts(Lab& lab) {
   ExpectHeard(lab, subscriber, "a");
 }
 
-void OlderMembersGetPlainMessages(Lab& lab) {
-  lab.plan.release = Release::kOld;
-  lab.plan.old_level = store::kNumberedMessagesLevel - 1;
-  lab.plan.upgrades = false;
-  const std::vector<NodeId> followers = BeginWithFollowers(lab);
-  const Subscriber subscriber(lab, followers[0]);
-  lab.Kill(followers[1]);
-  lab.node(followers[1]).SetRelease(Release::kNew);
-  lab.Start(followers[1]);
-  Publish(lab, followers[1], "a");
-  lab.Run(kSecondUs);
-  Publish(lab, followers[1], "b");
-  lab.Run(10 * kMsUs);
-  ExpectHeard(lab, subscriber, "ab");
-}
-
 constexpr Scenario kScenarios[] = {
     {300, "no message is lost in silence under random faults",
      NoMessageIsLostInSilence<Layout::kOneShard>},
@@ -381,7 +365,6 @@ constexpr Scenario kScenarios[] = {
     {304, "a node that has just started passes its messages on", RestartedNodePassesItsMessagesOn},
     {304, "also through a third node", RestartedNodeFindsAThirdNode},
     {304, "so does one that stops", StoppingNodeAwaitsTheReceipts},
-    {305, "older members get messages without numbers", OlderMembersGetPlainMessages},
 };
 
 }  // namespace

@@ -12,7 +12,6 @@ namespace {
 constexpr Micros kPatienceUs = 3'000'000;
 // Longer than a raise of the level takes, if it is allowed.
 constexpr Micros kNeverUs = 1'500'000;
-constexpr const char* kSyntaxError = "-ERR syntax error\r\n";
 const std::string kNewest = std::to_string(store::kFeatureLevel);
 const std::string kNewestRelease(store::ReleaseOf(store::kFeatureLevel));
 
@@ -57,14 +56,11 @@ bool HoldsARaise(Lab& lab, NodeId id) {
   return false;
 }
 
-void ExpectIfeq(Lab& lab, bool known) {
+void ExpectService(Lab& lab) {
   for (const NodeId id : lab.world().Ids()) {
     if (!lab.node(id).alive()) continue;
     const std::string reply = Ifeq(lab, id);
-    // A release that does not know IFEQ refuses it, whatever the others can do.
-    const bool knows = known && lab.node(id).release() != Release::kOld;
-    lab.Expect(reply == (knows ? "+OK\r\n" : kSyntaxError),
-               "SET ... IFEQ at " + lab.node(id).Name() + ", not: " + reply);
+    lab.Expect(reply == "+OK\r\n", "a write at " + lab.node(id).Name() + ", not: " + reply);
   }
 }
 
@@ -121,11 +117,11 @@ void RollingUpgrade(Lab& lab) {  // 97
   const std::vector<NodeId> order = Shuffled(lab);
   for (size_t i = 0; i < order.size() && !lab.failed(); ++i) {
     lab.Expect(AllAt(lab, kOldLevel), "nothing is raised while one cannot");
-    if (i == order.size() / 2) ExpectIfeq(lab, false);
+    if (i == order.size() / 2) ExpectService(lab);
     Restart(lab, order[i], Release::kNew);
   }
   ExpectRaised(lab);
-  ExpectIfeq(lab, true);
+  ExpectService(lab);
 }
 
 void HeldBack(Lab& lab) {  // 97: feature-level-max, lifted node by node at run time
@@ -133,20 +129,20 @@ void HeldBack(Lab& lab) {  // 97: feature-level-max, lifted node by node at run 
   lab.Begin();
   lab.Load(3);
   ExpectNotRaised(lab, "all hold it back");
-  ExpectIfeq(lab, false);
+  ExpectService(lab);
   const std::vector<NodeId> order = Shuffled(lab);
   for (const NodeId id : order) {
     if (id == order.back()) ExpectNotRaised(lab, "one holds it back");
     HoldAt(lab, id, 0);
   }
   ExpectRaised(lab);
-  ExpectIfeq(lab, true);
+  ExpectService(lab);
   // It is too late to hold the level back: nothing lowers it, and the node goes on.
   HoldAt(lab, order[0], kOldLevel);
   Restart(lab, order[1], Release::kHeld);
   lab.Run(kNeverUs);
   lab.Expect(AllAt(lab, store::kFeatureLevel), "never lowered");
-  ExpectIfeq(lab, true);
+  ExpectService(lab);
 }
 
 void MixedForLong(Lab& lab) {  // 97: leaders of either release, nodes that die
@@ -158,7 +154,7 @@ void MixedForLong(Lab& lab) {  // 97: leaders of either release, nodes that die
   }
   for (int i = 0; i < 6 && !lab.failed(); ++i) {
     LeaderOf(lab, i % 2 == 0 ? Release::kOld : Release::kNew);
-    ExpectIfeq(lab, false);
+    ExpectService(lab);
     const NodeId victim = Shuffled(lab)[0];
     lab.Power(victim);
     lab.Run(lab.Random(50'000, 400'000));
@@ -180,8 +176,6 @@ void SnapshotsAcross(Lab& lab) {  // 97
   const NodeId leader = LeaderOf(lab, old_leads ? Release::kOld : Release::kNew);
   const NodeId behind = old_leads ? NodeId(1) : NodeId(3);
   lab.Kill(behind);
-  // A node that starts at the first level holds its requests for a while, so the load may not
-  // write.
   lab.Expect(lab.Ask(leader, {"SET", "probe", lab.Unique()}, 8'000'000) == "+OK\r\n",
              "a missed write");
   lab.Run(300'000);
@@ -206,7 +200,7 @@ void SnapshotsAcross(Lab& lab) {  // 97
   Snapshot(lab, late);
   Restart(lab, late, Release::kNew);
   ExpectRaised(lab);
-  ExpectIfeq(lab, true);
+  ExpectService(lab);
 }
 
 // The raise is only in the snapshot, which a new or absent member gets.
@@ -228,7 +222,7 @@ void RaisedWhileAway(Lab& lab) {  // 97
   lab.Start(newcomer);
   MustTell(lab, AddLine(newcomer));
   ExpectRaised(lab);
-  ExpectIfeq(lab, true);
+  ExpectService(lab);
 }
 
 void TakenBack(Lab& lab) {  // 97: a release that is held can be taken back
@@ -239,7 +233,7 @@ void TakenBack(Lab& lab) {  // 97: a release that is held can be taken back
   ExpectNotRaised(lab, "all hold it back");
   Snapshot(lab, lab.WaitForLeader(kPatienceUs));
   for (const NodeId id : Shuffled(lab)) Restart(lab, id, Release::kOld);
-  ExpectIfeq(lab, false);
+  ExpectService(lab);
   lab.world().watcher().Hit(Mark::kReleaseTakenBack);
   for (const NodeId id : Shuffled(lab)) Restart(lab, id, Release::kNew);
   ExpectRaised(lab);
@@ -274,7 +268,7 @@ void OldOneRefused(Lab& lab) {  // 97: behind the raise
   lab.node(newcomer).SetRelease(Release::kNew);
   lab.Start(newcomer);
   MustTell(lab, AddLine(newcomer));
-  ExpectIfeq(lab, true);
+  ExpectService(lab);
 }
 
 // Learners and nodes that are down count, too. Other nodes do not.
@@ -325,7 +319,7 @@ void RaiseAcrossLeaders(Lab& lab) {  // 97
   lab.Run(lab.Random(0, 500'000));
   lab.network().Heal();
   ExpectRaised(lab);
-  ExpectIfeq(lab, true);
+  ExpectService(lab);
 }
 
 // A node has told its level, and comes back as an older release. Until then another node holds the

@@ -78,7 +78,7 @@ SimNode::SimNode(World& world, NodeId id, uint64_t seed)
   config_.snapshot_log_bytes = plan.snapshot_log_bytes;
   // In the other runs the log is small even beside an empty keyspace.
   config_.snapshot_log_percentage = plan.log_follows_data ? 100 : 0;
-  config_.snapshot_log_percentage_is_default = config_.keep_log_is_default = plan.log_follows_data;
+  config_.keep_log_is_default = plan.log_follows_data;
   config_.keep_log_bytes = plan.keep_log_bytes;
   config_.log_memory_bytes = plan.log_memory_bytes;
   config_.snapshot_rate = plan.snapshot_rate;
@@ -119,9 +119,8 @@ Micros SimNode::TrueTimeOf(Micros boot) const {
 
 void SimNode::SetRelease(Release release) {
   release_ = release;
-  const store::FeatureLevel old_level = world_.plan().old_level;
-  config_.feature_level_known = release == Release::kOld ? old_level : store::kFeatureLevel;
-  config_.feature_level_max = release == Release::kHeld ? old_level : 0;
+  config_.feature_level_known = release == Release::kOld ? kOldLevel : store::kFeatureLevel;
+  config_.feature_level_max = release == Release::kHeld ? kOldLevel : 0;
 }
 
 // Goes back only from a release that was held back, because a member must keep what it has

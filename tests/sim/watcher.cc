@@ -144,9 +144,6 @@ void Watcher::Sent(NodeId from, NodeId to, const server::PeerMessage& message) {
     SentRound(from, beat->term, beat->round);
     if (beat->lease_us == 0) return;
     rounds_[beat->term].stamps[beat->round] = beat->sent_at;
-    if (world_.node(from).node().machine().feature_level() < store::kLongLeasesLevel) {
-      world_.Fail(N(from) + " asks for a long lease, which a released node cannot read");
-    }
   } else if (const auto* heard = std::get_if<raft::HeartbeatReply>(raft)) {
     Answered(from, to, heard->term, heard->round, Index());
     Micros& bound = bound_until_[{from, heard->term}];

@@ -39,9 +39,7 @@ void BackupTime::Save() {
 void BackupTime::Tend() {
   constexpr Micros kReportBackupEveryUs = 2'000'000;
   sent_ms_.Set(TimeOf(sent_));
-  if (Newest() == 0 || around_.now().boot_us < report_at_ ||
-      around_.machine().feature_level() < store::kLastBackupLevel)
-    return;
+  if (Newest() == 0 || around_.now().boot_us < report_at_) return;
   report_at_ = around_.now().boot_us + kReportBackupEveryUs;
   for (const NodeId id : around_.member().core().configuration().Members()) {
     if (id != around_.config().node_id && around_.wire().IsConnected(id))

@@ -162,7 +162,6 @@ uint64_t Room::WorkLimit() const {
 
 // A script may also grow the data by the headroom, and needs buffers outside of Lua.
 uint64_t Room::LuaBytes(const MemoryFacts& facts) const {
-  if (around_.machine().feature_level() < store::kLargeScriptsLevel) return 0;
   return std::clamp<uint64_t>(Headroom(facts) / 2, store::kLeastLuaBytes,
                               SettingOrOwn(store::Setting::kScriptMemoryLimit));
 }
@@ -211,9 +210,8 @@ void Room::BeginTurn(uint64_t buffers) {
   most_in_flight_ = std::min(headroom_ / 4, share / CopiesOfRequest());
 }
 
-std::optional<store::EntryLimits> Room::EntryLimits() const {
+store::EntryLimits Room::EntryLimits() const {
   const store::Machine& machine = around_.machine();
-  if (machine.feature_level() < store::kBoundsLevel) return std::nullopt;
   const MemoryFacts facts = Facts(uses_.SmallestMemory());
   const uint64_t data = machine.DataBytes();
   store::EntryLimits limits{.work = WorkLimit(), .lua_bytes = LuaBytes(facts)};

@@ -53,7 +53,7 @@ class Room {
   // memory of the clients.
   void BeginTurn(uint64_t buffers);
   // For the leader's next entry with commands of clients. Nothing: the feature level has none.
-  [[nodiscard]] std::optional<store::EntryLimits> EntryLimits() const;
+  [[nodiscard]] store::EntryLimits EntryLimits() const;
   // The ceiling that this node would use as the leader; store::kNoLimit: none.
   [[nodiscard]] uint64_t Ceiling() const { return MemoryCeiling(Facts(uses_.SmallestMemory())); }
   // maxmemory-clients in bytes, as of this turn; 0: no limit.

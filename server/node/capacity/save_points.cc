@@ -29,9 +29,7 @@ void SavePoints::TellIfRunning() {
   const raft::Core& core = around_.member().core();
   if (!around_.member().AnnouncesSnapshot() || around_.now().boot_us < tell_at_) return;
   tell_at_ = around_.now().boot_us + replica::kSnapshotNoticeUs;
-  if (around_.machine().feature_level() < store::kLongLogLevel ||
-      !core.configuration().IsVoter(core.id()))
-    return;
+  if (!core.configuration().IsVoter(core.id())) return;
   for (const NodeId id : core.voters()) {
     if (id != core.id() && around_.wire().IsConnected(id))
       around_.wire().SendToPeer(id, SnapshotNotice{});

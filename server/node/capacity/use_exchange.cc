@@ -20,11 +20,9 @@ void UseExchange::TellIfDue(bool caught_up, std::optional<uint64_t> overhead) {
   next_ = around_.now().boot_us + kTellUsesEveryUs;
   KeyUses usage{caught_up ? around_.config().machine_memory : 0, around_.machine().TakeUses()};
   if (usage.keys.empty() && usage.memory == 0) return;
-  const bool understood = around_.machine().feature_level() >= store::kOverheadLevel;
   for (const NodeId peer : neighbours_.ConnectedPeers()) {
     around_.wire().SendToPeer(peer, usage);
-    if (caught_up && overhead && understood)
-      around_.wire().SendToPeer(peer, MemoryOverhead{*overhead});
+    if (caught_up && overhead) around_.wire().SendToPeer(peer, MemoryOverhead{*overhead});
   }
 }
 

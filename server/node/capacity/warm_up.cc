@@ -23,8 +23,7 @@ constexpr Micros kRestPerRefresh = 10;
 bool WarmUp::NeedsUses() const {
   const store::Machine& machine = around_.machine();
   const store::EvictionPolicy policy = store::PolicyOf(machine.settings());
-  return machine.feature_level() >= store::kWarmUpLevel &&
-         machine.settings().Get(store::Setting::kMaxmemory) != 0 &&
+  return machine.settings().Get(store::Setting::kMaxmemory) != 0 &&
          (store::IsLru(policy) || store::IsLfu(policy));
 }
 

@@ -50,8 +50,7 @@ bool AutoMembers::WantsVote() const {
 
 bool AutoMembers::HoldsShutdown() const {
   return stopping_since_ && around_.now().boot_us - *stopping_since_ < kDemotionPatienceUs &&
-         IsExtra(around_.config().node_id) && MayVote() && neighbours_.Retired().empty() &&
-         around_.machine().feature_level() >= store::kVoteWishLevel;
+         IsExtra(around_.config().node_id) && MayVote() && neighbours_.Retired().empty();
 }
 
 Micros AutoMembers::NextWakeup() const {
@@ -77,8 +76,7 @@ void AutoMembers::Tend(bool caught_up, bool draining) {
 void AutoMembers::Wish(bool vote) {
   const raft::Core& core = around_.member().core();
   if (core.IsLeader()) return OnWish(core.id(), {vote});
-  if (core.leader() != NodeId() && around_.machine().feature_level() >= store::kVoteWishLevel)
-    around_.wire().SendToPeer(core.leader(), VoteWish{vote});
+  if (core.leader() != NodeId()) around_.wire().SendToPeer(core.leader(), VoteWish{vote});
 }
 
 // The core refuses what is not safe or not possible now, and the member asks again.

@@ -11,12 +11,11 @@ namespace kvorum::server {
 
 std::set<NodeId> ClientSurvey::Others() const {
   std::set<NodeId> nodes;
-  if (around_.machine().feature_level() < store::kClientSurveyLevel) return nodes;
   for (const NodeId id : around_.member().core().configuration().Members()) {
     if (around_.wire().IsConnected(id) && !liveness_.IsSilent(id)) nodes.insert(id);
   }
   for (const auto& [id, far] : groups_.far_nodes()) {
-    if (groups_.Reaches(id) && groups_.LevelAt(id) >= store::kClientSurveyLevel) nodes.insert(id);
+    if (groups_.Reaches(id)) nodes.insert(id);
   }
   nodes.erase(around_.config().node_id);
   return nodes;

@@ -23,7 +23,6 @@ void CommitNotices::Tend(bool has_listeners) {
 void CommitNotices::Wish(bool has_listeners) {
   const raft::Core& core = around_.member().core();
   if (core.IsLeader() || core.leader() == NodeId() ||
-      around_.machine().feature_level() < store::kCommitNoticeLevel ||
       (core.term() == wished_in_ && around_.now().boot_us < wish_again_at_)) {
     return;
   }

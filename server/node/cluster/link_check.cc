@@ -36,8 +36,7 @@ void LinkCheck::Tend() {
   slow_looks_ =
       around_.member().Serves() ? std::clamp(slow_looks_ + (is_slow ? 1 : -1), 0, kSlowCommits) : 0;
   if (!around_.member().Serves()) suspected_until_ = 0;
-  if (slow_looks_ == kSlowCommits && around_.machine().feature_level() >= store::kLongLogLevel)
-    Send();
+  if (slow_looks_ == kSlowCommits) Send();
 }
 
 void LinkCheck::Send() {

@@ -23,8 +23,6 @@ void Liveness::ReportIfDue() {
   for (const auto& [id, far] : groups_.far_nodes()) {
     if (far.silent_s > kFailedAfterS) silent_.push_back(id);
   }
-  // Below this level the followers send each other nothing, so their silence has no meaning.
-  if (around_.machine().feature_level() < store::kBoundsLevel) return silent_.clear();
   SilentNodes report{silent_};
   if (around_.member().lag().is_severe()) report.nodes.push_back(around_.config().node_id);
   for (const auto& [id, peer] : peers_) {
@@ -90,11 +88,7 @@ bool Liveness::HasFailed(NodeId id) const {
          });
 }
 
-bool Liveness::IsSilent(NodeId id) const {
-  const bool expected = around_.member().core().IsLeader() ||
-                        around_.machine().feature_level() >= store::kBoundsLevel;
-  return expected && peers_.contains(id) && FindLive(id) == nullptr;
-}
+bool Liveness::IsSilent(NodeId id) const { return peers_.contains(id) && FindLive(id) == nullptr; }
 
 // A report may be from before a restart, a pause or a partition. So it must have stood for so many
 // of this node's own reports that the member would have heard them.

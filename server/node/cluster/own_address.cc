@@ -49,8 +49,7 @@ void OwnAddress::TellIfDue() {
   if (core.IsLeader() && addresses_.is_foreign()) return RecordMove();
   if (!Replacement(self)) return;
   if (core.IsLeader()) return OnNewAddress(core.id(), {AddressText(self)});
-  if (around_.machine().feature_level() >= store::kRejoinLevel)
-    around_.wire().SendToPeer(core.leader(), NewAddress{AddressText(self)});
+  around_.wire().SendToPeer(core.leader(), NewAddress{AddressText(self)});
 }
 
 // A member that has not been found loses its address, and tells its new one when it returns.

@@ -48,7 +48,6 @@ void RivalWatch::RefusedBy(NodeId member) {
 
 // A rival may call only one member, but all must come to the same decision.
 void RivalWatch::TellMembers(const NodeAddress& rival) {
-  if (around_.machine().feature_level() < store::kRivalsLevel) return;
   for (const NodeId id : met_) around_.wire().SendToPeer(id, RivalAddress{AddressText(rival)});
 }
 

@@ -93,10 +93,11 @@ struct StateDigest {
 };
 
 // The highest feature level (store/keyspace/feature.h) that the sender may be raised to. For the
-// leader. To a node of another shard it is the request for a ShardMap, which older releases ignore.
+// leader. To a node of another shard it is the request for a ShardMap.
 struct FeatureAbility {
   uint16_t level = 0;
 };
+inline constexpr FeatureAbility kShardAbility{9};
 
 // A slot, and the epoch of the shard that owned it at some moment. Later owners have higher epochs.
 struct SlotEpoch {
@@ -160,7 +161,7 @@ struct OnBranch {
   Branch branch;
 };
 
-// The part of GroupNews for nodes that have announced kFencedRelayLevel.
+// A part of GroupNews. Release 0.8.0 sends it only after kShardAbility.
 struct HostReport {
   uint16_t level = 0;         // in force; 0: the sender has not caught up yet
   Index token;                // for commands that are relayed to the sender; 0: none

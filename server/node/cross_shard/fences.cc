@@ -46,9 +46,7 @@ void Fences::Raise(NodeId host) {
 
 // The origins of a paused follower's commands may have died, and their clients gone elsewhere.
 void Fences::Heard(NodeId member) {
-  if (!ownership_.HasShardRecord() ||
-      around_.machine().feature_level() < store::kFencedRelayLevel || !FollowTerm())
-    return;
+  if (!ownership_.HasShardRecord() || !FollowTerm()) return;
   const Micros now = around_.now().boot_us;
   const Micros heartbeat = Micros{around_.config().heartbeat_interval_ms} * 1000;
   const Micros before = std::exchange(heard_at_.try_emplace(member, now).first->second, now);

@@ -105,7 +105,7 @@ Branch ShardOf(const ShardMapCache& groups, uint16_t slot) {
 // A cursor is a slot and a hash, and all shards have the same hash seed. The shard of that slot
 // answers, and its reply is cut off at the end of the slot's range.
 LanePlan PlanScan(const ShardMapCache& groups, store::Argv argv) {
-  const store::CursorFormat format(store::kFencedRelayLevel);
+  const store::CursorFormat format(store::kMinimumLevel);
   const auto slot_at = [format](std::string_view cursor) {
     return format.Parse(cursor).value_or(0) >> store::kCursorHashBits;
   };

@@ -20,19 +20,6 @@ OwnedRequest RequestOf(std::vector<std::string> argv) {
 
 }  // namespace
 
-bool AllKeepStamps(const store::Machine& machine, const ShardMapCache& groups) {
-  if (machine.feature_level() < store::kStampsLevel) return false;
-  bool any_has = machine.shared_changes().exists();
-  bool all_can = true;
-  for (const auto& [branch, record] : groups.records()) {
-    if (branch == groups.branch()) continue;
-    const ShardMapCache::Leadership other = groups.LeadershipOf(branch);
-    any_has |= other.stamped.value_or(store::SharedHashes()) != store::SharedHashes();
-    all_can &= other.level.value_or(0) >= store::kStampsLevel;
-  }
-  return any_has || all_can;
-}
-
 MetadataSync::MetadataSync(Surroundings& around, const ShardMapCache& groups, InnerClients& inner,
                            const std::set<Branch>& shards, uint64_t agreed)
     : around_(around),
@@ -92,8 +79,8 @@ void SharedRepair::Tend() {
   look_at_ = now + kLookEveryUs;
   const std::set<Branch> before = std::exchange(differing_, {});
   const store::Machine& machine = around_.machine();
-  if (!around_.member().Serves() || !around_.member().KnowsFeatureLevel() ||
-      !AllKeepStamps(machine, groups_) || groups_.IsIsolated() || groups_.IsSuperseded())
+  if (!around_.member().Serves() || !around_.member().KnowsFeatureLevel() || groups_.IsIsolated() ||
+      groups_.IsSuperseded())
     return;
   std::set<Branch> shards;
   for (const auto& [branch, record] : groups_.records()) {

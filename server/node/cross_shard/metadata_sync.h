@@ -18,9 +18,6 @@
 
 namespace kvorum::server {
 
-// Whether all shards can keep stamps, as far as this node knows.
-[[nodiscard]] bool AllKeepStamps(const store::Machine& machine, const ShardMapCache& groups);
-
 // The node's thread.
 class MetadataSync {
  public:

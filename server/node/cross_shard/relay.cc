@@ -24,14 +24,10 @@ bool HasEffect(const store::CommandRow& row) {
   return row.route == store::Route::kWrite || row.Has(store::kFlagPubsub);
 }
 
-// Each group numbers its users by itself. Below store::kStampsLevel, a confirmed login counts there
-// by its name.
-std::string LoginElsewhere(Login login, bool stamps) {
+// Each shard numbers its users by itself.
+std::string LoginElsewhere(Login login) {
   login.far = true;
-  if (stamps) return login.Encode();
-  return Login{.name = login.name,
-               .proof = login.confirmed ? std::string(Login::kByCertificate) : login.proof}
-      .Encode();
+  return login.Encode();
 }
 
 constexpr Micros kSecondUs = 1'000'000;
@@ -83,11 +79,9 @@ Verdict Relay::Take(Session& session, const Request& request, const store::Comma
   Outgoing& outgoing = outgoing_[host];
   outgoing.commands.push_back({visit.answered + visit.open.size(), id, request.database,
                                request.protocol, request.form, visit.open.back().argv,
-                               LoginElsewhere(session.login, visit.token != Index()), visit.token});
-  if (groups_.LevelAt(host) >= store::kOneServerLevel)
-    outgoing.commands.back().caller = session.Introduce(visit.introduction, id);
-  outgoing.commands.back().refuses_partial =
-      RefusesPartial(session, groups_.LevelAt(host).value_or(0));
+                               LoginElsewhere(session.login), visit.token});
+  outgoing.commands.back().caller = session.Introduce(visit.introduction, id);
+  outgoing.commands.back().refuses_partial = session.across.refuses_partial;
   outgoing.bytes += request.bytes();
   if (outgoing.bytes >= kCarriedMessageBytes) SendTo(host);
   if (session.hung_up) HungUp(session);

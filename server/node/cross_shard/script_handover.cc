@@ -34,7 +34,6 @@ bool ScriptHandover::Begin() {
 
 // SCRIPT CACHE cannot push out the scripts that the heir has from SCRIPT LOAD.
 void ScriptHandover::SendSome() {
-  const bool caches = shards_.LeadershipOf(heir_).level >= store::kScriptCacheLevel;
   size_t bytes = 0;
   for (size_t i = 0; i < kHandoverRoundScripts && bytes < kHandoverRoundBytes && !unsent_.empty();
        ++i) {
@@ -42,7 +41,7 @@ void ScriptHandover::SendSome() {
     unsent_.pop_front();
     if (body == nullptr) continue;
     bytes += body->size();
-    inner_.Send(*session_, {.argv = {"script", caches ? "cache" : "load", *body}});
+    inner_.Send(*session_, {.argv = {"script", "cache", *body}});
   }
 }
 

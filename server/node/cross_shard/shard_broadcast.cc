@@ -39,7 +39,7 @@ class ShardBroadcast::Change {
         elsewhere_(elsewhere) {
     const bool has_stamp = row.Has(store::kFlagChangesUsers) || &row == &store::ExecRow() ||
                            SharedFormOf(row) != nullptr || store::search::ChangesDefinitions(row);
-    if (has_stamp && AllKeepStamps(owner.around_.machine(), groups_)) Pull();
+    if (has_stamp) Pull();
     if (store::IsReplicaOf(row) && request.argv.size() > 2) AskForReadiness();
   }
 
@@ -184,7 +184,7 @@ bool ShardBroadcast::IsFor(const Session& session, const Request& request,
     store::ForEachCommandIn(row, request.argv, [&](const store::CommandRow& step, store::Argv) {
       changes |= SharedFormOf(step) != nullptr || store::search::ChangesDefinitions(step);
     });
-    return changes && AllKeepStamps(around_.machine(), groups_);
+    return changes;
   }
   // Cluster clients send SCRIPT LOAD and FUNCTION LOAD to each group themselves.
   return session.kind == PortKind::kProxy && row.route == store::Route::kWrite &&

@@ -9,8 +9,7 @@ Route ForWholeDatabase(const Command& command, const Client& client, const Confi
   constexpr std::string_view kError =
       "ERR this cluster has several groups, and the command would cover only one: send it to the "
       "cluster port of each group";
-  if (command.form != Command::Form::kPlain || !client.IsStandalone() ||
-      coverage == Coverage::kUnsupported)
+  if (command.form != Command::Form::kPlain || !client.IsStandalone())
     return Error{std::string(kError)};
   if (command.writes && !config.proxy_split_commands)
     return Error{std::string(kError) + ", or set proxy-split-commands yes"};

@@ -58,9 +58,8 @@ Verdict Router::RunStaleScript(Session& session, const Request& request,
                                const store::CommandRow& row) {
   const store::Machine& machine = around_.machine();
   // The client may use the script's SHA-1 next.
-  const bool needs_caching = row.script == store::ScriptBy::kText &&
-                             machine.feature_level() >= store::kScriptCacheLevel &&
-                             !machine.HasScript(request.argv[1]);
+  const bool needs_caching =
+      row.script == store::ScriptBy::kText && !machine.HasScript(request.argv[1]);
   if (needs_caching && !session.retries.AwaitsScript(request.sequence))
     scripts_.Load(session, request);
   if (needs_caching && scripts_.IsLoading(session, request))

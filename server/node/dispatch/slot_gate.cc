@@ -105,9 +105,7 @@ void SlotGate::NoteRisks(Session& session, const Request& request, const store::
 void SlotGate::NoteSeveral(Session& session, const Request& request, const store::CommandRow& row,
                            const route::Command& command) {
   // A follower reports its clients itself.
-  const bool is_risk =
-      IsOwnClient(session.source) || around_.machine().feature_level() < store::kSplitRisksLevel;
-  if (is_risk && !IsStrict()) {
+  if (IsOwnClient(session.source) && !IsStrict()) {
     using Kind = SplitRisks::Kind;
     const Kind split =
         command.InTransaction() ? Kind::kSplittableTransaction : Kind::kSplittableCommand;
@@ -132,10 +130,6 @@ struct SlotGate::Actions {
   Outcome operator()(route::Local /*route*/) const {
     if (HasWatchesOutside(gate.groups_.branch())) return Abort();
     if (!IsBroadcast()) return std::nullopt;
-    if (store::IsReplicaOf(row)) {
-      const std::string error = gate.groups_.LevelRefusal(store::kShardedImportLevel);
-      if (!error.empty()) return gate.router_.Refuse(session, request, error);
-    }
     return gate.ways_.broadcast.Run(session, request, row, /*elsewhere=*/false);
   }
   Outcome operator()(route::Wait /*route*/) const { return Park({ParkCause::Kind::kSlot}); }

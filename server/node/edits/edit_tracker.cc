@@ -189,9 +189,9 @@ std::vector<store::FileEdit> EditTracker::DueEdits() const {
   std::vector<store::FileEdit> edits;
   for (const auto& [key, value] : pending_) {
     const store::SettingRow* const row = store::FindSetting(key);
-    const store::FeatureLevel level =
-        row == nullptr ? store::kUsersLevel : store::LevelOf(*row, SettingValue(*row, value));
-    if (level <= around_.machine().feature_level()) edits.push_back(EditOf(key, value));
+    if (row == nullptr ||
+        store::LevelOf(*row, SettingValue(*row, value)) <= around_.machine().feature_level())
+      edits.push_back(EditOf(key, value));
   }
   return edits;
 }
@@ -229,14 +229,6 @@ void EditTracker::FollowHistory() {
     Accept(key, value);
   }
   SaveOrWarn();
-}
-
-void EditTracker::MarkApplied(const std::vector<store::FileEdit>& edits) {
-  for (const store::FileEdit& edit : edits) {
-    LogApplied(edit.key, edit.value);
-    if (pending_.contains(edit.key)) Accept(edit.key, edit.value);
-  }
-  if (!edits.empty()) SaveOrWarn();
 }
 
 void EditTracker::MarkLoaded(const store::UserFile& users) {

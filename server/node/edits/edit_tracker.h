@@ -44,7 +44,6 @@ class EditTracker {
   void CompareFirstStart();
   // Ends the edits that the cluster's history has, also those made on the disk since the start.
   void FollowHistory();
-  void MarkApplied(const std::vector<store::FileEdit>& edits);
   void MarkLoaded(const store::UserFile& users);
   void LogDifferences() const;
 

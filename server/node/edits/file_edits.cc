@@ -13,13 +13,6 @@ namespace {
 
 constexpr Micros kPullHistoryEveryUs = 1'000'000;
 
-bool HasReportedValue(const store::UserTable::FileHashes& reported, const store::FileEdit& edit) {
-  const std::string name = store::UserOfKey(edit.key).value_or("");
-  const auto line = reported.find(name);
-  if (line == reported.end()) return !edit.value;
-  return edit.value && line->second == store::HashesOf({{name, *edit.value}}).at(name);
-}
-
 }  // namespace
 
 FileEdits::FileEdits(Surroundings& around, const store::CommandIndex& commands, Sessions& sessions,
@@ -61,11 +54,10 @@ void FileEdits::Tend() {
     waiting_since_ = around_.now().boot_us;
   if (!catch_up_.done() || !client_.IsReady()) return;
   TakeResults();
-  const store::FeatureLevel level = around_.machine().feature_level();
   const bool lacks_users = !around_.machine().users().exists() && !around_.config().users.empty();
-  if (lacks_users && level >= store::kUsersLevel) return SendFirstUsers();
+  if (lacks_users) return SendFirstUsers();
   if (const std::vector<store::FileEdit> edits = tracker_.DueEdits(); !edits.empty()) {
-    level >= store::kFileEditsLevel ? SendEdits(edits) : SendOldCommands(edits);
+    SendEdits(edits);
     return AuditIfSent(edits);
   }
   pull_.reset();
@@ -76,11 +68,8 @@ void FileEdits::Tend() {
 
 void FileEdits::TakeResults() {
   tracker_.CompareFirstStart();
-  if (client_.TakeReply().starts_with('+')) {
-    tracker_.MarkApplied(sent_settings_);
-    if (tracker_.has_edits()) followed_.reset();  // a skipped edit leaves the history as it was
-  }
-  sent_settings_.clear();
+  // A skipped edit leaves the history as it was.
+  if (client_.TakeReply().starts_with('+') && tracker_.has_edits()) followed_.reset();
   if (loading_ && IsReported(*loading_)) {
     tracker_.MarkLoaded(*std::exchange(loading_, std::nullopt));
     report_due_ = true;
@@ -97,8 +86,7 @@ bool FileEdits::PullHistory() {
   for (const auto& [branch, record] : groups_.records()) {
     if (branch != groups_.branch()) shards.insert(branch);
   }
-  if (shards.empty() || groups_.IsIsolated() || !AllKeepStamps(around_.machine(), groups_))
-    return true;
+  if (shards.empty() || groups_.IsIsolated()) return true;
   if (!pull_ && around_.now().boot_us >= pull_at_)
     pull_.emplace(around_, groups_, inner_, shards, 0);
   if (!pull_ || !pull_->Advance()) return false;
@@ -136,42 +124,16 @@ void FileEdits::SendEdits(const std::vector<store::FileEdit>& edits) {
                     store::Opcode::kFileEdits);
 }
 
-// `acl start` applies what differs from the last report. So the baseline is reported first.
-void FileEdits::SendOldCommands(const std::vector<store::FileEdit>& edits) {
-  std::vector<std::string> words{"config", "edited"};
-  std::vector<store::FileEdit> done;
-  const store::UserTable::FileHashes* const reported = tracker_.Reported();
-  for (const store::FileEdit& edit : edits) {
-    if (const store::SettingRow* const row = store::FindSetting(edit.key)) {
-      words.insert(words.end(),
-                   {edit.key, edit.value.value_or(store::SettingText(*row, row->by_default))});
-      sent_settings_.push_back(edit);
-    } else if (!around_.machine().users().exists() ||
-               (reported != nullptr && HasReportedValue(*reported, edit))) {
-      done.push_back(edit);
-    }
-  }
-  tracker_.MarkApplied(done);
-  if (!sent_settings_.empty())
-    return client_.SendIfDue(std::move(words), store::Opcode::kConfigSet);
-  if (done.size() == edits.size()) return;
-  const store::UserFile baseline = UserFileOf(tracker_.baseline());
-  if (!IsReported(baseline)) return SendUsers(store::Opcode::kAclSave, baseline);
-  SendUsers(store::Opcode::kAclStart, UserFileOf(tracker_.WithEdits()));
-}
-
 void FileEdits::SendUsers(store::Opcode opcode, const store::UserFile& file) {
   client_.SendIfDue(store::FileCommand(opcode, around_.config().node_id.value(), file), opcode);
 }
 
 // The report keeps the names of removed lines, so that a restore does not take the deleted user of
-// an old file for a new one. Release 0.4.0 would delete such users, hence the level.
+// an old file for a new one.
 void FileEdits::Report() {
   store::UserFile file = UserFileOf(tracker_.baseline());
-  if (around_.machine().feature_level() >= store::kFileEditsLevel) {
-    RememberReportedNames();
-    for (const std::string& name : named_users_) file.try_emplace(name, kUnknownRules);
-  }
+  RememberReportedNames();
+  for (const std::string& name : named_users_) file.try_emplace(name, kUnknownRules);
   report_due_ = !IsReported(file);
   if (report_due_) SendUsers(store::Opcode::kAclSave, file);
 }

@@ -4,8 +4,7 @@
 // node has caught up, it sends one command at a time:
 //
 //   1. `acl start`, if the shard has no users and the configuration has some.
-//   2. `file-edits`, after pulling the history of the other shards. Below kFileEditsLevel, the
-//      commands of release 0.4.0 instead, which cannot skip an edit that another node has applied.
+//   2. `file-edits`, after pulling the history of the other shards.
 //   3. `acl save`, which reports the user lines. A rollback and a restore compare with that report.
 #pragma once
 
@@ -62,7 +61,6 @@ class FileEdits {
   void SendFirstUsers();
   void SendEdits(const std::vector<store::FileEdit>& edits);
   [[nodiscard]] bool PullHistory();
-  void SendOldCommands(const std::vector<store::FileEdit>& edits);
   void SendUsers(store::Opcode opcode, const store::UserFile& file);
   void AuditIfSent(const std::vector<store::FileEdit>& edits);
   void Report();
@@ -75,11 +73,10 @@ class FileEdits {
   AuditLog& audit_;
   EditTracker tracker_;
   OwnClient client_;
-  std::optional<uint64_t> followed_;            // the fingerprint of the history
-  std::vector<store::FileEdit> sent_settings_;  // in a `config edited` that is under way
-  std::optional<store::UserFile> loading_;      // in an ACL LOAD or SAVE that is under way
-  std::set<std::string> named_users_;           // all that this node's files have ever had
-  std::optional<Micros> waiting_since_;         // with a leader
+  std::optional<uint64_t> followed_;        // the fingerprint of the history
+  std::optional<store::UserFile> loading_;  // in an ACL LOAD or SAVE that is under way
+  std::set<std::string> named_users_;       // all that this node's files have ever had
+  std::optional<Micros> waiting_since_;     // with a leader
   bool report_due_ = true;
   bool has_started_ = false;  // the start's edits and report are done
   std::optional<MetadataSync> pull_;

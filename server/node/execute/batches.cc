@@ -66,8 +66,8 @@ void Batches::AddWrite(Session& session, const Request& request, const store::Co
                            replies_.Add(session, RequestQueue::Kind::kWrite, request, &row, log),
                            &row, cost});
   const store::Origin* const carried = IsBoundToTerm(session.source) ? &origin : nullptr;
-  const bool refuses_partial = row.reach == store::Reach::kKnownWhenRun &&
-                               RefusesPartial(session, around_.machine().feature_level());
+  const bool refuses_partial =
+      row.reach == store::Reach::kKnownWhenRun && session.across.refuses_partial;
   const size_t bytes_before = writer_.bytes();
   if (session.login.limits != nullptr && row.reach == store::Reach::kKnownWhenRun) {
     store::AddAsUser(writer_, session.login.name, row.opcode, request.database, carried,

@@ -54,7 +54,6 @@ void BlockedClients::Begin(Session& session, const Request& request, const store
   command.request = Own(request);
   const store::Demand demand = DemandOf(row, request.argv);
   command.group = demand.group;
-  command.awaits_call = around_.machine().feature_level() >= demand.level;
   command.claims = MsUntilReady(command).has_value();
   for (const std::string_view name : demand.keys) {
     command.keys.push_back({request.database, std::string(name)});
@@ -177,8 +176,7 @@ void BlockedClients::Pin(Session& session, const Request& request, const store::
                          resp::Reply& reply) {
   if (session.blocked != nullptr) session.blocked->is_current = true;
   if (WaitsHere(session.source) || !IsNull(replies_.written()) ||
-      DemandOf(row, request.argv).timeout_at == 0 ||
-      around_.machine().feature_level() < store::kStreamWaitersLevel)
+      DemandOf(row, request.argv).timeout_at == 0)
     return;
   OwnedRequest pinned = Own(request);
   around_.machine().Pin(row, pinned.argv, request.database);
@@ -271,7 +269,7 @@ void BlockedClients::ServeReaders(const store::Change& change, Position position
                                   absl::FunctionRef<bool(Session&)> read) {
   const auto it = by_key_.find({change.database, change.key});
   if (it == by_key_.end() || std::exchange(it->second.read_at, position) == position) return;
-  const auto readers = it->second.by_kind.find({store::Type::kStream, std::nullopt, true, false});
+  const auto readers = it->second.by_kind.find({store::Type::kStream, std::nullopt, false});
   if (readers == it->second.by_kind.end()) return;
   const store::StreamId newest = around_.machine().NewestId(change.database, change.key);
   if (newest <= std::exchange(it->second.read_up_to, newest)) return;
@@ -290,8 +288,8 @@ void BlockedClients::Offer(const store::WatchedKey& key) {
   if (it == by_key_.end()) return;
   const auto content = around_.machine().Look(key.database, key.key);
   for (const auto& [kind, clients] : it->second.by_kind) {
-    const auto& [type, group, awaits_call, claims] = kind;
-    const bool is_called = awaits_call && link_.is_up();
+    const auto& [type, group, claims] = kind;
+    const bool is_called = link_.is_up();
     size_t wakes = 0;
     if (group) {
       // Without the group, all get an error.

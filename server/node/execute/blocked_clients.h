@@ -144,7 +144,7 @@ class BlockedClients {
 
  private:
   // A change of a key means the same to all its clients of one kind, so idle ones cost no time.
-  using Kind = std::tuple<store::Type, std::optional<std::string>, bool, bool>;
+  using Kind = std::tuple<store::Type, std::optional<std::string>, bool>;
   struct Awaited {
     std::map<Kind, std::map<uint64_t, Session*>> by_kind;  // and then by ticket
     Index offered_in;            // the last entry that has changed the key
@@ -153,7 +153,7 @@ class BlockedClients {
   };
 
   static Kind KindOf(const BlockedCommand& command) {
-    return {command.row->waits_for, command.group, command.awaits_call, command.claims};
+    return {command.row->waits_for, command.group, command.claims};
   }
   [[nodiscard]] bool HasElements(const BlockedCommand& command) const;
   [[nodiscard]] bool LacksGroup(const BlockedCommand& command) const;

@@ -45,7 +45,7 @@ bool Reads::NeedsCaching(const Session& session, const Request& request,
     if (reads_long) scripts_.NoteLongRead(script);
   }
   return row.opcode == store::Opcode::kEval && scripts_.IsLongRead(script) &&
-         machine.feature_level() >= store::kScriptCacheLevel && !machine.HasScript(request.argv[1]);
+         !machine.HasScript(request.argv[1]);
 }
 
 void Reads::RunLater(Session& session, const Request& request, const store::CommandRow& row,
@@ -167,9 +167,8 @@ Reads::Outcome Reads::Execute(const Moment& moment, Session& session, const Requ
     replies_.AllowLending(session);
   inner_.RunFor(&session);
   std::unique_ptr<store::SlicedRead>& sliced = session.queue.sliced_read();
-  const store::ReadMode mode{!session.no_touch,
-                             RefusesPartial(session, around_.machine().feature_level()),
-                             moment.exact, row.Has(store::kFlagSliced) ? &sliced : nullptr};
+  const store::ReadMode mode{!session.no_touch, session.across.refuses_partial, moment.exact,
+                             row.Has(store::kFlagSliced) ? &sliced : nullptr};
   const bool exact = around_.machine().Read(row, request.argv, request.database, moment.time, reply,
                                             &inner_, session.login.limits.get(), mode);
   const Micros took = timer.Stop(replies_.reply_bytes());

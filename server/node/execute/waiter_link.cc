@@ -10,7 +10,6 @@ NodeId WaiterLink::UsableLeader() const {
   const NodeId leader = member.core().leader();
   if (member.core().IsLeader()) return leader;
   const bool is_usable = leader != NodeId() && around_.now().boot_us >= rests_until_ &&
-                         around_.machine().feature_level() >= store::kWaiterQueuesLevel &&
                          around_.wire().IsConnected(leader) && !member.unheard() &&
                          !member.takes_snapshot() && !member.lag().delays_reads();
   return is_usable ? leader : NodeId();

@@ -135,19 +135,16 @@ void Carrier::Charge(uint64_t client, Micros took) const {
 
 ForwardedCommand Carrier::Encode(uint64_t sequence, const Pending& pending) const {
   const RequestQueue::Item& item = pending.session->queue[pending.place];
-  return {
-      .sequence = sequence,
-      .client = pending.session->id,
-      .database = item.request.database,
-      .protocol = item.request.protocol,
-      .form = item.request.form,
-      .argv = pending.argv,
-      .login = pending.login,
-      .token = pending.session->remote.token,
-      .caller = around_.machine().feature_level() < store::kOneServerLevel
-                    ? std::nullopt
-                    : pending.session->Introduce(pending.session->forwarding.introduction_, link_),
-      .refuses_partial = RefusesPartial(*pending.session, around_.machine().feature_level())};
+  return {.sequence = sequence,
+          .client = pending.session->id,
+          .database = item.request.database,
+          .protocol = item.request.protocol,
+          .form = item.request.form,
+          .argv = pending.argv,
+          .login = pending.login,
+          .token = pending.session->remote.token,
+          .caller = pending.session->Introduce(pending.session->forwarding.introduction_, link_),
+          .refuses_partial = pending.session->across.refuses_partial};
 }
 
 void Carrier::Carry(Session& session, const Request& request, const store::CommandRow& row,
@@ -201,8 +198,7 @@ void Carrier::Send() {
 void Carrier::SendTo(NodeId leader, Outgoing& outgoing) {
   std::deque<uint64_t>& sequences = outgoing.sequences;
   while (!sequences.empty() && around_.wire().QueuedBytes(leader) < kCarriedBytes) {
-    Forward forward{.start = start_,
-                    .has_logins = around_.machine().feature_level() >= store::kUsersLevel};
+    Forward forward{.start = start_, .has_logins = true};
     for (size_t bytes = 0; !sequences.empty() && bytes < kCarriedMessageBytes;
          sequences.pop_front()) {
       const Iterator it = pending_.find(sequences.front());
@@ -214,8 +210,6 @@ void Carrier::SendTo(NodeId leader, Outgoing& outgoing) {
       } else if (forward.term != it->second.term || forward.repeated != repeated) {
         break;
       }
-      // Another user than `default` gets here only if the log has users, applied or not.
-      if (it->second.session->login.name != store::kDefaultUser) forward.has_logins = true;
       forward.commands.push_back(Encode(sequences.front(), it->second));
       for (const std::string& argument : it->second.argv) bytes += argument.size();
     }
@@ -446,8 +440,7 @@ void Carrier::Forget(const Session& session) {
 
 bool Carrier::LeaderHeedsClose(const Session& session) const {
   return !around_.member().core().IsLeader() && session.forwarding.has_forwarded_ &&
-         session.queue.destination().kind == Destination::Kind::kThisShard &&
-         around_.machine().feature_level() >= store::kDroppedForwardsLevel;
+         session.queue.destination().kind == Destination::Kind::kThisShard;
 }
 
 void Carrier::Deprioritize(const Session& session) {

@@ -69,9 +69,7 @@ void KeyTransfers::Advance(Job& job) {
 }
 
 bool KeyTransfers::LacksHold(const Job& job) const {
-  const uint16_t slot = store::SlotOf(job.transfer.keys.front());
-  return !job.transfer.copies && job.holder == nullptr &&
-         shards_.LevelRefusal(store::kMigrateHoldLevel, slot).empty();
+  return !job.transfer.copies && job.holder == nullptr;
 }
 
 void KeyTransfers::Start(Job& job) {

@@ -36,13 +36,12 @@ struct KeyTransfer {
 class KeyTransfers {
  public:
   KeyTransfers(Surroundings& around, Sessions& sessions, Replies& replies, InnerClients& inner,
-               const Room& room, const ShardMapCache& shards, uint64_t start)
+               const Room& room, uint64_t start)
       : around_(around),
         sessions_(sessions),
         replies_(replies),
         inner_(inner),
         room_(room),
-        shards_(shards),
         start_(start) {}
 
   // The client waits for its reply. The transfer goes on if the client leaves.
@@ -96,7 +95,6 @@ class KeyTransfers {
   Replies& replies_;
   InnerClients& inner_;
   const Room& room_;
-  const ShardMapCache& shards_;
   const uint64_t start_;  // identifies this start of the node
   std::list<Job> jobs_;   // the oldest first
 };

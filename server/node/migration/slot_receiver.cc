@@ -27,8 +27,7 @@ bool SlotReceiver::FollowState() {
       (intake_ && (!arrival() || arrival()->run != intake_->run)))
     intake_.reset();
   if (!member.Serves() || !member.KnowsFeatureLevel() ||
-      member.core().configuration().group.Waits() ||
-      around_.machine().feature_level() < store::kMigrationLevel)
+      member.core().configuration().group.Waits())
     return false;
   if (arrival() && !intake_)
     intake_ = Intake{arrival()->run, arrival()->pieces, around_.now().boot_us};

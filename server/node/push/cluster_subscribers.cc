@@ -58,8 +58,7 @@ bool ClusterSubscribers::empty() const {
 // ---- exact counts -------------------------------------------------------------------------------
 
 bool ClusterSubscribers::AreShownTo(const Session& session) const {
-  return session.kind == PortKind::kProxy && !has_older_shard_ &&
-         around_.machine().feature_level() >= store::kOneServerLevel;
+  return session.kind == PortKind::kProxy;
 }
 
 ClusterSubscribers::Exact ClusterSubscribers::MakeExact(Session& session, uint64_t sequence) {
@@ -181,7 +180,6 @@ void ClusterSubscribers::FollowMembers() {
     if (!around_.wire().IsConnected(id)) feed_.Forget(id);
   }
   std::erase_if(copies_, [&](const auto& one) { return !shards.contains(one.first); });
-  has_older_shard_ = false;
   for (const auto& [id, shard] : shards) {
     const auto [it, is_new] = copies_.try_emplace(id);
     Copy& copy = it->second;
@@ -189,8 +187,6 @@ void ClusterSubscribers::FollowMembers() {
     const bool is_silent =
         shard == groups_.branch() ? liveness_.IsSilent(id) : !groups_.Reaches(id);
     if (is_new || (is_silent && copy.next_sequence != 0)) Restart(copy);
-    has_older_shard_ |=
-        groups_.LevelAt(id).value_or(store::kOneServerLevel) < store::kOneServerLevel;
   }
 }
 
@@ -198,8 +194,7 @@ void ClusterSubscribers::FollowMembers() {
 void ClusterSubscribers::Ask(bool repeats) {
   for (const auto& [id, copy] : copies_) {
     const bool is_due = copy.next_sequence == 0 ? repeats : has_waiters_;
-    if (!is_due || groups_.LevelAt(id) < store::kOneServerLevel || !around_.wire().IsConnected(id))
-      continue;
+    if (!is_due || !around_.wire().IsConnected(id)) continue;
     const Micros ago = copy.left_out_at ? around_.now().boot_us - *copy.left_out_at + 1 : 0;
     around_.wire().SendToPeer(id, SubscriberQuery{copy.stream, asked_, static_cast<uint64_t>(ago)});
   }
@@ -208,7 +203,6 @@ void ClusterSubscribers::Ask(bool repeats) {
 bool ClusterSubscribers::Tend() {
   constexpr Micros kTickUs = 100'000;
   feed_.Send();
-  if (around_.machine().feature_level() < store::kOneServerLevel) return false;
   const bool ticks = around_.now().boot_us >= tick_at_;
   if (ticks) {
     tick_at_ = around_.now().boot_us + kTickUs;

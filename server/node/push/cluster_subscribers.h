@@ -88,8 +88,7 @@ class ClusterSubscribers final : public store::SubscriberView {
   Micros tick_at_ = 0;
   bool wants_round_ = false;
   bool has_waiters_ = false;
-  bool has_answers_ = false;  // in this turn
-  bool has_older_shard_ = false;
+  bool has_answers_ = false;   // in this turn
   bool is_relied_on_ = false;  // a PUBSUB has counted this node's subscribers
 };
 

@@ -48,31 +48,9 @@ EntryMessage FarMessages::OfEntry(const Published& message) const {
   return one;
 }
 
-// A node whose level is unknown gets nothing: it could not recognize a repeat of the older form.
-void FarMessages::SendPlain(NodeId to, EntryMessage message) {
-  const std::optional<store::FeatureLevel> level = groups_.LevelAt(to);
-  const bool is_older = around_.machine().feature_level() < store::kOneServerLevel ||
-                        (level && *level < store::kOneServerLevel);
-  if (!HasRoom(to)) return;
-  if (std::min(around_.machine().feature_level(), level.value_or(0)) < store::kSlotEpochLevel)
-    message.message.origin.reset();
-  if (!is_older && level) return around_.wire().SendToPeer(to, std::move(message));
-  if (!is_older || message.use != Use::kFirst) return;
-  Published plain = std::move(message.message);
-  plain.seen = store::GroupRecord{.version = plain.seen}.index();
-  around_.wire().SendToPeer(to, std::move(plain));
-}
-
-void FarMessages::Send(const std::set<NodeId>& nodes, const EntryMessage& message, Scope scope) {
-  std::vector<NodeId> numbered;
-  for (const NodeId id : nodes)
-    outbox_.IsOlder(id) ? SendPlain(id, message) : numbered.push_back(id);
-  outbox_.Send(message, numbered, scope);
-}
-
 void FarMessages::SendToOtherShards(const EntryMessage& message) {
   FollowSplit();
-  Send(ownership_.RemoteNodes(), message, Scope::kOtherShards);
+  outbox_.Send(message, ownership_.RemoteNodes(), Scope::kOtherShards);
   const std::optional<store::GroupRecord>& new_shard = ownership_.new_shard();
   if (!new_shard || message.use != Use::kFirst || withheld_bytes_ >= kPublishedBytes) return;
   founders_.clear();
@@ -142,11 +120,12 @@ void FarMessages::RepeatAfterAdoption() {
   Index& of_source = passed_[{cut_.first, false}].entry;
   of_source = std::max(of_source, cut_.second);
   for (const auto& [time, one] : received.messages) {
-    if (around_.member().log_time() - time <= kRepeatedForMs) Send(nodes, one, Scope::kNamed);
+    if (around_.member().log_time() - time <= kRepeatedForMs)
+      outbox_.Send(one, nodes, Scope::kNamed);
   }
   for (const auto& [origin, passed] : passed_) {
     if (origin.second || passed.entry == Index()) continue;
-    Send(nodes, {origin.first, core.term(), Use::kExpired, {passed.entry}}, Scope::kNamed);
+    outbox_.Send({origin.first, core.term(), Use::kExpired, {passed.entry}}, nodes, Scope::kNamed);
   }
 }
 
@@ -268,7 +247,7 @@ void FarMessages::FollowSplit() {
     return !ownership_.IsShardedForExecution() || ownership_.own_shard().members.contains(id);
   });
   for (const EntryMessage& message : std::exchange(withheld_, {}))
-    Send(founders_, message, Scope::kNamed);
+    outbox_.Send(message, founders_, Scope::kNamed);
   if (std::exchange(withheld_bytes_, 0) < kPublishedBytes) return;
   for (const NodeId id : founders_) outbox_.Lose(id);
 }
@@ -277,7 +256,9 @@ void FarMessages::SendEvent(const Published& event) {
   if (!has_listeners() || !HasProposed(event.seen)) return;
   EntryMessage one = OfEntry(event);
   one.message.far_event = true;
-  for (const NodeId id : groups_.event_listeners()) SendPlain(id, one);
+  for (const NodeId id : groups_.event_listeners()) {
+    if (HasRoom(id)) around_.wire().SendToPeer(id, one);
+  }
 }
 
 void FarMessages::SendToListeners(Published event) {

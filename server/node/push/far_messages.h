@@ -84,8 +84,6 @@ class FarMessages {
   [[nodiscard]] bool HasProposed(Index index) const;
   [[nodiscard]] EntryMessage OfEntry(const Published& message) const;
   [[nodiscard]] bool HasRoom(NodeId to) const;
-  void SendPlain(NodeId to, EntryMessage message);
-  void Send(const std::set<NodeId>& nodes, const EntryMessage& message, MessageOutbox::Scope scope);
   void SendToOtherShards(const EntryMessage& message);
   void RepeatAfterAdoption();
   void RepeatOnce(Term term);

@@ -20,8 +20,6 @@ constexpr Micros kKeptUs = 60'000'000;
 constexpr size_t kSpareBytes = size_t{256} << 10;
 // During a split, a node may be missing from the lists for a moment.
 constexpr Micros kUnlistedUs = 5'000'000;
-// A node with the data of an older level waits so long to see whether it has risen.
-constexpr Micros kLevelPatienceUs = 1'000'000;
 // A third node drops messages without a word.
 constexpr Micros kStalledUs = 1'000'000;
 constexpr Micros kProbeEveryUs = 100'000;
@@ -48,19 +46,15 @@ void MessageOutbox::Publish(const Published& message, Scope scope) {
   }
   Kept& kept = Keep(message, now, scope);
   for (auto& [id, receiver] : receivers_) {
-    if (!receiver.Takes(scope)) continue;
-    receiver.form == Form::kOlder ? SendPlain(id, message) : Enqueue(receiver, kept);
+    if (receiver.Takes(scope)) Enqueue(receiver, kept);
   }
   Trim();
 }
 
-void MessageOutbox::Send(const EntryMessage& message, std::span<const NodeId> receivers,
+void MessageOutbox::Send(const EntryMessage& message, const std::set<NodeId>& receivers,
                          Scope scope) {
   FollowMembers();
-  for (const NodeId id : receivers) {
-    if (Receiver& receiver = ReceiverOf(id, /*is_far=*/true); receiver.form != Form::kNumbered)
-      FollowForm(receiver);
-  }
+  for (const NodeId id : receivers) ReceiverOf(id, /*is_far=*/true);
   Kept& kept = Keep(message, std::min(message.message.at.boot_us, around_.now().boot_us), scope);
   for (const NodeId id : receivers) Enqueue(receivers_.at(id), kept);
   Trim();
@@ -77,8 +71,7 @@ void MessageOutbox::ReportLostSlots() {
     spublished_at_.erase(slot);
     Kept& kept = Keep(MissedSlot{slot}, at, Scope::kNamed);
     for (auto& [id, receiver] : receivers_) {
-      if (receiver.form != Form::kOlder && receiver.far_since.value_or(kNever) <= at)
-        Enqueue(receiver, kept);
+      if (receiver.far_since.value_or(kNever) <= at) Enqueue(receiver, kept);
     }
   }
   Trim();
@@ -86,27 +79,10 @@ void MessageOutbox::ReportLostSlots() {
 
 // ---- the receivers ------------------------------------------------------------------------------
 
-MessageOutbox::Form MessageOutbox::FormOf(NodeId id) const {
-  const store::FeatureLevel own = around_.machine().feature_level();
-  if (own < store::kNumberedMessagesLevel) {
-    const bool has_waited = around_.now().boot_us - started_at_.value_or(kNever) > kLevelPatienceUs;
-    return has_caught_up_ || (has_waited && own > store::kFirstFeatureLevel) ? Form::kOlder
-                                                                             : Form::kUnknown;
-  }
-  const auto far = groups_.far_nodes().find(id);
-  if (far == groups_.far_nodes().end())
-    return groups_.LevelAt(id) || around_.member().core().ProgressOf(id) != nullptr
-               ? Form::kNumbered
-               : Form::kUnknown;
-  if (groups_.LevelAt(id) >= store::kNumberedMessagesLevel) return Form::kNumbered;
-  return groups_.LeadershipOf(far->second.branch).level ? Form::kOlder : Form::kUnknown;
-}
-
 void MessageOutbox::FollowMembers() {
   const raft::Core& core = around_.member().core();
   const Micros now = around_.now().boot_us;
-  const std::tuple state(core.configuration_index(), groups_.version(),
-                         around_.machine().feature_level());
+  const std::tuple state(core.configuration_index(), groups_.version());
   if (std::exchange(followed_, state) == state && now - followed_at_ < kTickUs) return;
   followed_at_ = now;
   std::map<NodeId, bool> is_far;
@@ -118,7 +94,6 @@ void MessageOutbox::FollowMembers() {
     Receiver& receiver = ReceiverOf(id, far);
     receiver.listed_at = now;
     receiver.far_since = far ? std::optional(receiver.far_since.value_or(now)) : std::nullopt;
-    FollowForm(receiver);
   }
   for (auto it = receivers_.begin(); it != receivers_.end();) {
     if (now - it->second.listed_at < kUnlistedUs) {
@@ -152,23 +127,6 @@ MessageOutbox::Receiver& MessageOutbox::ReceiverOf(NodeId id, bool is_far) {
     ++kept.queues;
   }
   return receiver;
-}
-
-// An older node cannot tell a late message from a new one, so it gets only those of the last
-// moment.
-void MessageOutbox::FollowForm(Receiver& receiver) {
-  if (receiver.form == Form::kNumbered) return;
-  receiver.form = FormOf(receiver.id);
-  if (receiver.form != Form::kOlder) return;
-  while (!receiver.queue.empty()) {
-    const Kept& kept = *receiver.queue.front();
-    const auto* const message = std::get_if<Published>(&kept.body);
-    if (message != nullptr && around_.now().boot_us - kept.at < 2 * kLevelPatienceUs)
-      SendPlain(receiver.id, *message);
-    Dequeue(receiver);
-  }
-  receiver.confirmed = receiver.first;
-  receiver.lost_at.reset();
 }
 
 // ---- the buffer ---------------------------------------------------------------------------------
@@ -240,7 +198,6 @@ void MessageOutbox::Trim() {
 // A link can stay open and deliver nothing.
 bool MessageOutbox::Reaches(const Receiver& receiver) const {
   const NodeId id = receiver.id;
-  if (receiver.form != Form::kNumbered) return false;
   if (receiver.far_since) return groups_.Reaches(id);
   return around_.wire().IsConnected(id) && !liveness_.IsSilent(id) && !liveness_.IsUnheardBy(id);
 }
@@ -291,8 +248,7 @@ void MessageOutbox::Probe(Receiver& receiver) {
     if (around_.wire().IsConnected(via) && around_.wire().QueuedBytes(via) < kPublishedBytes)
       around_.wire().SendToPeer(via, HeaderFor(receiver, via));
   };
-  // A third node may know its feature level, and passes the probe on only if that allows it.
-  if (receiver.form == Form::kNumbered) send(has_route ? receiver.via : receiver.id);
+  send(has_route ? receiver.via : receiver.id);
   if (has_route) return;
   const auto far = groups_.far_nodes().find(receiver.id);
   const NodeId leader = far == groups_.far_nodes().end()
@@ -312,7 +268,7 @@ void MessageOutbox::SendUnsent(Receiver& receiver) {
   PeerWire& wire = around_.wire();
   const NodeId via = receiver.link();
   const bool is_silent = receiver.via == NodeId();
-  if (is_silent && (receiver.form != Form::kNumbered || !wire.IsConnected(via))) return;
+  if (is_silent && !wire.IsConnected(via)) return;
   // A silent link may never deliver, so a small node gives it less of its memory.
   const uint64_t most_queued = is_silent ? 2 * MostBytes() : kPublishedBytes;
   while (receiver.unsent < receiver.end() &&
@@ -328,12 +284,6 @@ void MessageOutbox::SendUnsent(Receiver& receiver) {
     receiver.bytes_under_way += kept.bytes;
     wire.SendToPeer(via, std::move(message));
   }
-}
-
-// At most once: if the link is down or full, the node misses the message.
-void MessageOutbox::SendPlain(NodeId to, const Published& message) {
-  PeerWire& wire = around_.wire();
-  if (wire.IsConnected(to) && wire.QueuedBytes(to) < kPublishedBytes) wire.SendToPeer(to, message);
 }
 
 // Through a third node, the message would overtake those on the receiver's own link.
@@ -360,7 +310,6 @@ void MessageOutbox::OnReceipt(NodeId from, const MessageReceipt& receipt) {
   Receiver& receiver = found->second;
   if (receipt.next > receiver.end()) return;
   const Micros now = around_.now().boot_us;
-  receiver.form = Form::kNumbered;
   if (receipt.next > receiver.confirmed) {
     receiver.confirmed = receipt.next;
     receiver.progress_at = now;
@@ -392,13 +341,12 @@ void MessageOutbox::Tend(bool caught_up) {
   const Micros now = around_.now().boot_us;
   if (now < tick_at_) return;
   tick_at_ = now + kTickUs;
-  started_at_ = started_at_.value_or(now);
   FollowMembers();
   has_caught_up_ |= caught_up;
   Trim();
   wake_at_ = kNever;
   for (auto& [id, receiver] : receivers_) {
-    if (receiver.form == Form::kOlder || receiver.confirmed == receiver.end()) continue;
+    if (receiver.confirmed == receiver.end()) continue;
     ChooseRoute(receiver);
     SendUnsent(receiver);
     Probe(receiver);

@@ -14,7 +14,7 @@
 #include <limits>
 #include <map>
 #include <optional>
-#include <span>
+#include <set>
 #include <tuple>
 
 #include "absl/container/flat_hash_map.h"
@@ -42,10 +42,7 @@ class MessageOutbox {
         start_(start) {}
 
   void Publish(const Published& message, Scope scope);
-  // Whether that node takes no numbered messages. Then the caller sends it the older form.
-  [[nodiscard]] bool IsOlder(NodeId id) const { return FormOf(id) == Form::kOlder; }
-  [[nodiscard]] bool TakesNumbers(NodeId id) const { return FormOf(id) == Form::kNumbered; }
-  void Send(const EntryMessage& message, std::span<const NodeId> receivers, Scope scope);
+  void Send(const EntryMessage& message, const std::set<NodeId>& receivers, Scope scope);
   // That node will never get a message that was published just now.
   void Lose(NodeId id) { Lose(ReceiverOf(id, /*is_far=*/true)); }
   // Call it when this shard has lost slots. A node that lags may have acknowledged SPUBLISH for
@@ -66,7 +63,6 @@ class MessageOutbox {
   static constexpr Micros kNever = std::numeric_limits<Micros>::max();
 
   // The feature level is unknown for a moment after a start.
-  enum class Form : uint8_t { kUnknown, kOlder, kNumbered };
   struct Kept {
     NumberedMessage::Body body;
     Micros at = 0;  // when it was published
@@ -83,7 +79,6 @@ class MessageOutbox {
 
   struct Receiver {
     NodeId id;
-    Form form = Form::kUnknown;
     std::optional<Micros> far_since{};  // nothing: it is in this shard
     Micros listed_at = 0;
     std::deque<Kept*> queue{};  // the numbers from `first` on
@@ -109,10 +104,8 @@ class MessageOutbox {
     }
   };
 
-  [[nodiscard]] Form FormOf(NodeId id) const;
   void FollowMembers();
   Receiver& ReceiverOf(NodeId id, bool is_far);
-  void FollowForm(Receiver& receiver);
 
   Kept& Keep(NumberedMessage::Body body, Micros at, Scope scope);
   void Enqueue(Receiver& receiver, Kept& kept);
@@ -128,7 +121,6 @@ class MessageOutbox {
   void ChooseRoute(Receiver& receiver);
   void Probe(Receiver& receiver);
   void SendUnsent(Receiver& receiver);
-  void SendPlain(NodeId to, const Published& message);
   [[nodiscard]] NumberedMessage HeaderFor(const Receiver& receiver, NodeId via) const;
   [[nodiscard]] uint64_t AgeOf(Micros at) const;
 
@@ -146,9 +138,8 @@ class MessageOutbox {
   std::map<NodeId, uint64_t> former_ends_;  // Receiver::end of the nodes that have left
   absl::flat_hash_map<uint16_t, Micros> spublished_at_;  // by slot
 
-  std::tuple<Index, uint64_t, store::FeatureLevel> followed_;
+  std::tuple<Index, uint64_t> followed_;
   Micros followed_at_ = -1;
-  std::optional<Micros> started_at_;
   bool has_caught_up_ = false;  // since the start
   Micros tick_at_ = 0;
   Micros wake_at_ = kNever;

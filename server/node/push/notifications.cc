@@ -52,8 +52,7 @@ size_t Notifications::Publish(Index seen, Published message, MessageOutbox::Scop
 void Notifications::OnMessage(NodeId from, NumberedMessage message) {
   const MessageStream stream = message.stream;
   if (stream.receiver != around_.config().node_id) {
-    if (from == stream.sender && outbox_.TakesNumbers(stream.receiver))
-      PassOn(stream.receiver, std::move(message));
+    if (from == stream.sender) PassOn(stream.receiver, std::move(message));
     return;
   }
   const MessageInbox::Arrival arrival = inbox_.Receive(from, message);
@@ -96,8 +95,7 @@ void Notifications::Deliver(bool caught_up) {
   inbox_.Tend();
   pubsub_.Flush(around_.machine().applied(), [this](Session& session, std::string_view bytes) {
     if (!bytes.empty()) return sessions_.Push(session, bytes);
-    if (!outbox_.IsOlder(around_.config().node_id))
-      Disconnect(session, "a message of a script has come after a later one");
+    Disconnect(session, "a message of a script has come after a later one");
   });
   // The subscribers could not take more than that at once anyway.
   if (pubsub_.DropWaitingAbove(around_.config().output_hard_limit))
@@ -229,7 +227,6 @@ void Notifications::Divided() {
 
 void Notifications::StateReplaced() {
   ForgetChanges();
-  if (outbox_.IsOlder(around_.config().node_id)) return;
   DisconnectSubscribersAt(around_.now(), std::nullopt,
                           "a snapshot has replaced entries with their messages and events");
 }

@@ -76,7 +76,6 @@ void SubscriberLog::FollowLeadership() {
 
 void SubscriberLog::BeforeWrite(const store::CommandRow& row, store::Argv argv,
                                 OwnEntries& entries) {
-  if (around_.machine().feature_level() < store::kOneServerLevel) return;
   FollowLeadership();
   std::optional<ChangedCounts>& changes = live_.changes();
   if (changes ? changes->empty() : live_.empty() && !around_.machine().subscribers().exists())

@@ -26,7 +26,6 @@ struct BlockedCommand {
   std::vector<store::WatchedKey> keys;
   std::optional<std::string> group;  // of XREADGROUP
   bool claims = false;               // it takes idle entries, too
-  bool awaits_call = true;           // false: the leader may be too old to understand it
   // EXEC with these watched keys. Between the last entry that this node has applied and EXEC, there
   // may be more changes than the log's state remembers. Then EXEC does not know whether a watched
   // key is among them (store::kForgotten). This node sees all changes: it catches up, looks, and

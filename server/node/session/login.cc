@@ -10,7 +10,6 @@ void Login::Confirm() {
   if (!far) confirmed = serial != 0 || name == store::kDefaultUser;
 }
 
-// Only nodes at store::kStampsLevel get the long form.
 std::string Login::Encode() const {
   std::string bytes;
   const bool is_long = far || version != 0;

@@ -20,11 +20,6 @@ inline bool ExpectsOneServer(const Config& config, const Session& session) {
          config.proxy_all_events;
 }
 
-// For any session whose scripts run in a shard at this feature level.
-inline bool RefusesPartial(const Session& session, store::FeatureLevel level) {
-  return session.across.refuses_partial && level >= store::kScriptScopeLevel;
-}
-
 // Whether a BCAST client of this shard would miss invalidations.
 inline bool TracksOtherShards(const ClientTracking& tracking, const store::GroupRecord& shard) {
   return !std::ranges::all_of(tracking.prefixes, [&](const std::string& prefix) {

@@ -42,7 +42,7 @@ struct RemoteClient {
   [[nodiscard]] RelayedClient& relayed() { return std::get<RelayedClient>(path); }
 
   // Its commands come from another shard, directly or through a follower, and their origin can
-  // fence them and take them back. Below store::kFencedRelayLevel it can do neither.
+  // fence them and take them back.
   [[nodiscard]] bool IsFenced() const { return token != Index(); }
   [[nodiscard]] bool IsForOtherTerm(Term term) const {
     const auto* const state = std::get_if<ForwardedClient>(&path);

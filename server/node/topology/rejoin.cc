@@ -106,10 +106,7 @@ std::string Rejoin::Missing() const {
     const auto logged = search_.logged().find(branch);
     if (logged == search_.logged().end() || logged->second < version)
       return "the shard with slots " + record.slots.Text();
-    const ShardMapCache::Leadership other = map_.LeadershipOf(branch);
-    const bool merges = other.level.value_or(store::kStampsLevel) >= store::kStampsLevel &&
-                        logged->second != Index::Max();
-    if (merges && other.stamped != around_.machine().shared_changes().Hashes())
+    if (map_.LeadershipOf(branch).stamped != around_.machine().shared_changes().Hashes())
       return "the users, functions and settings of the shard with slots " + record.slots.Text();
     unowned = unowned.Minus(record.slots);
   }

@@ -28,7 +28,7 @@ GroupNews::Shared SharedOf(const store::Machine& machine) {
   for (size_t i = 0; i < store::kSettingCount; ++i) {
     const store::SettingRow& row = store::RowOf(static_cast<store::Setting>(i));
     const int64_t value = machine.settings().Get(row.setting);
-    // A shard of an older release lacks the newer settings, and agrees while they have defaults.
+    // Shards of two releases must get the same hash while the newer settings have defaults.
     const bool newer = row.level > store::kGroupsLevel;
     if (newer && value == row.by_default) continue;
     if (newer) PutString(settings, row.name);
@@ -43,14 +43,10 @@ void ShardGossip::NoteInLog() {
   if (noted_ == map_.version() || !around_.member().Serves() || entries_.IsUnderWay(noting_))
     return;
   const store::GroupState& state = around_.machine().group();
-  if (state.own.epoch == 0 || state.child || !around_.member().KnowsFeatureLevel() ||
-      around_.machine().feature_level() < store::kGroupsLevel)
-    return;
+  if (state.own.epoch == 0 || state.child || !around_.member().KnowsFeatureLevel()) return;
   store::EnvelopeWriter writer;
   for (const auto& [branch, record] : map_.all_records()) {
     if (branch == state.own.branch || !store::IsNews(state.others, record)) continue;
-    // Only a shard that was restored from an old backup meets such a record below that level.
-    if (record.slots.empty() && around_.machine().feature_level() < store::kMigrationLevel) return;
     std::string bytes;
     record.Save(bytes);
     const std::string_view argv[] = {"note-group", bytes};
@@ -66,17 +62,9 @@ void ShardGossip::NoteInLog() {
 void ShardGossip::Send(NodeId id, bool with_records) {
   PeerWire& wire = around_.wire();
   if (!wire.IsConnected(id)) return;
-  // Older releases ignore this message from another shard, and know no report.
-  const bool reports = around_.machine().options().level_known >= store::kFencedRelayLevel;
-  if (reports && greeted_.insert(id).second)
-    wire.SendToPeer(id, FeatureAbility{store::kFencedRelayLevel});
-  GroupNews news{told_.term, told_.leader, told_.hosts, shared_, {}};
-  if (reports && map_.Reports(id)) {
-    reported_.insert(id);
-    news.report = told_.report;
-    if (around_.machine().feature_level() >= store::kFencedRelayLevel)
-      news.report->token = around_.machine().applied();
-  }
+  if (greeted_.insert(id).second) wire.SendToPeer(id, kShardAbility);
+  GroupNews news{told_.term, told_.leader, told_.hosts, shared_, {}, told_.report};
+  news.report->token = around_.machine().applied();
   if (with_records) {
     for (const auto& [branch, record] : map_.all_records()) news.records.push_back(record);
   }
@@ -107,8 +95,7 @@ bool ShardGossip::Tell(bool stops, bool wants_events) {
   for (const auto& [id, far] : map_.far_nodes()) {
     if (before.version != now.version) untold_.insert(id);
     const bool untold = untold_.contains(id);
-    const bool owed =
-        untold || due || before != now || (map_.Reports(id) && !reported_.contains(id));
+    const bool owed = untold || due || before != now;
     if (!owed || !around_.wire().IsConnected(id)) continue;
     Send(id, untold);
     reached |= untold_.erase(id) > 0;

@@ -33,8 +33,7 @@ class ShardGossip {
   void OnLinkReset(NodeId peer) {
     if (map_.far_nodes().contains(peer)) untold_.insert(peer);
     greeted_.erase(peer);
-    reported_.erase(peer);
-    map_.SetReports(peer, false);
+    map_.OnLinkReset(peer);
   }
   [[nodiscard]] Micros NextTelling() const;
   // A node of another shard is connected, so it may choose this one as its relay host.
@@ -67,8 +66,7 @@ class ShardGossip {
   OwnEntries& entries_;
   Told told_;
   std::set<NodeId> untold_;
-  std::set<NodeId> greeted_;   // they know that this release understands a HostReport
-  std::set<NodeId> reported_;  // they have had one since
+  std::set<NodeId> greeted_;  // they have had kShardAbility
   Micros tell_at_ = 0;
   uint64_t ticks_ = 0;
   GroupNews::Shared shared_{};

@@ -134,13 +134,10 @@ bool ShardMapCache::TakeReport(NodeId from, Branch branch, const GroupNews& news
   far->second.silent_ticks = 0;
   std::optional<store::FeatureLevel>& level = leaders_[branch].level;
   if (news.report) {
-    reporting_.insert(from);
     far->second.report = news.report;
     news.report->wants_events ? (void)event_listeners_.insert(from)
                               : (void)event_listeners_.erase(from);
     if (news.report->level != 0) level = std::max(level.value_or(0), news.report->level);
-  } else if (news.hosts && !Reports(from)) {
-    level = level.value_or(store::kGroupsLevel);
   }
   return use() != before;
 }
@@ -148,12 +145,6 @@ bool ShardMapCache::TakeReport(NodeId from, Branch branch, const GroupNews& news
 void ShardMapCache::Heard(NodeId from) {
   const auto far = far_nodes_.find(from);
   if (far != far_nodes_.end()) far->second.silent_s = far->second.silent_ticks = 0;
-}
-
-void ShardMapCache::SetReports(NodeId id, bool reports) {
-  if (reports) return (void)reporting_.insert(id);
-  reporting_.erase(id);
-  event_listeners_.erase(id);
 }
 
 void ShardMapCache::TickPassed() {
@@ -220,9 +211,8 @@ std::optional<store::FeatureLevel> ShardMapCache::LevelAt(NodeId id) const {
   }
   const std::optional<store::FeatureLevel> told = LeadershipOf(far->second.branch).level;
   // A lower one may be from a replay, and long out of date.
-  return !told && far->second.inherited_level >= store::kOneServerLevel
-             ? far->second.inherited_level
-             : told;
+  return !told && far->second.inherited_level >= store::kMinimumLevel ? far->second.inherited_level
+                                                                      : told;
 }
 
 bool ShardMapCache::IsOfRetiredShard(NodeId id) const {
@@ -268,14 +258,13 @@ NodeId ShardMapCache::MasterOf(const store::GroupRecord& group) const {
 bool ShardMapCache::IsHealthy(NodeId far) const {
   if (!Reaches(far)) return false;
   const FarNode& node = far_nodes_.at(far);
-  if (!node.report) return node.hosts && !Reports(far);
-  return node.hosts && node.report->healthy && node.silent_ticks < kUnhealthyAfterTicks;
+  return node.hosts && node.report && node.report->healthy &&
+         node.silent_ticks < kUnhealthyAfterTicks;
 }
 
 std::optional<Index> ShardMapCache::TokenOf(NodeId far) const {
   const FarNode& node = far_nodes_.at(far);
   const std::optional<store::FeatureLevel> level = LeadershipOf(node.branch).level;
-  if (level && *level < store::kFencedRelayLevel) return Index();
   if (!level || !node.report || node.report->token == Index()) return std::nullopt;
   return node.report->token;
 }

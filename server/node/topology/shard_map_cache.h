@@ -36,8 +36,7 @@ class ShardMapCache {
     NodeId leader;
     std::optional<GroupNews::Shared> shared;       // as the leader has told it
     std::optional<store::SharedHashes> stamped{};  // the same
-    // In force. A shard of an older release counts as store::kGroupsLevel.
-    std::optional<store::FeatureLevel> level{};
+    std::optional<store::FeatureLevel> level{};    // in force
   };
 
   explicit ShardMapCache(Surroundings& around) : around_(around) {}
@@ -70,8 +69,7 @@ class ShardMapCache {
   // Returns whether any of them was new.
   bool Learn(std::span<const store::GroupRecord> records);
   void Heard(NodeId from);
-  // The node has shown that its release sends and understands a HostReport, or its link has ended.
-  void SetReports(NodeId id, bool reports);
+  void OnLinkReset(NodeId id) { event_listeners_.erase(id); }
   void TickPassed();
   void SecondPassed();
 
@@ -109,9 +107,8 @@ class ShardMapCache {
   // is reached.
   [[nodiscard]] NodeId HostIn(const store::GroupRecord& group) const;
   [[nodiscard]] bool IsHealthy(NodeId far) const;
-  // For commands that are relayed to this node; 0: its shard takes none. Nothing: not known yet.
+  // For commands that are relayed to this node. Nothing: not known yet.
   [[nodiscard]] std::optional<Index> TokenOf(NodeId far) const;
-  [[nodiscard]] bool Reports(NodeId id) const { return reporting_.contains(id); }
   // The nodes of other shards that want this shard's keyspace notifications.
   [[nodiscard]] const std::set<NodeId>& event_listeners() const { return event_listeners_; }
 
@@ -129,7 +126,6 @@ class ShardMapCache {
   store::GroupRecords all_records_;
   bool is_retired_ = false;
   std::map<Branch, Leadership> leaders_;
-  std::set<NodeId> reporting_;
   std::set<NodeId> event_listeners_;
   Index followed_;  // the version of the machine's own record
   std::map<NodeId, std::string> followed_members_;

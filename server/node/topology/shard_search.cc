@@ -15,8 +15,6 @@ constexpr Micros kAskWhileWaitingUs = 250'000;
 constexpr Micros kSeedPatienceUs = 2'000'000;
 // Longer than an election, so that a rival between two leaders still counts.
 constexpr Micros kRivalLastsUs = 3'000'000;
-// A node that has a link to this one, and does not answer for so long, does not know the question.
-constexpr Micros kOlderReleaseAfterUs = 5'000'000;
 constexpr Micros kCallerLastsUs = 5'000'000;
 constexpr size_t kMostCallers = 32;
 // The shards of a copy may run at the addresses in its backup. But mostly the source does, and
@@ -88,15 +86,7 @@ Micros ShardSearch::NextWakeup() const {
 }
 
 void ShardSearch::Ask(NodeId id) {
-  PeerWire& wire = around_.wire();
-  if (!wire.IsConnected(id)) return;
-  if (around_.machine().options().level_known >= store::kRejoinLevel)
-    wire.SendToPeer(id, FeatureAbility{store::kRejoinLevel});
-  // An older release speaks only to the nodes in its records.
-  const store::GroupRecord& own = around_.machine().group().own;
-  if (own.epoch != 0 && IsOlderRelease(id) && !map_.IsIsolated() && !RivalSince() &&
-      !map_.far_nodes().contains(id))
-    wire.SendToPeer(id, GroupNews{.records = {own}});
+  if (around_.wire().IsConnected(id)) around_.wire().SendToPeer(id, kShardAbility);
 }
 
 // A majority without a leader is only in an election.
@@ -125,7 +115,7 @@ void ShardSearch::OnQuestion(NodeId from, Branch branch) {
 
 void ShardSearch::OnAnswer(NodeId from, Branch branch, const ShardMap& answer) {
   const Micros now = around_.now().boot_us;
-  asked_[from].has_answered = true;
+  answered_.insert(from);
   const auto own = std::ranges::find(answer.records, map_.branch(), &store::GroupRecord::branch);
   const auto is_here = [this](const auto& member) { return members().Contains(member.first); };
   const bool rival = members().group.IsRestored() && answer.asker_is_running &&
@@ -146,17 +136,10 @@ void ShardSearch::Keep(const std::vector<store::GroupRecord>& records) {
   for (const store::GroupRecord& record : records) store::NoteRecord(heard_, record);
 }
 
-// An older release says neither what it has logged nor who is up. That it speaks must do.
-bool ShardSearch::OnNews(NodeId from, Branch branch, const GroupNews& news) {
+bool ShardSearch::OnNews(const GroupNews& news) {
   if (!members().group.IsRestored()) return true;
-  if (IsOlderRelease(from) && branch != map_.branch()) logged_[branch] = Index::Max();
   if (map_.IsIsolated()) Keep(news.records);
   return !map_.IsIsolated();
-}
-
-void ShardSearch::OnLink(NodeId from) {
-  if (members().group.IsRestored() && !members().Contains(from))
-    asked_[from].linked_at = around_.now().boot_us;
 }
 
 void ShardSearch::CalledBy(const std::vector<NodeAddress>& addresses) {
@@ -191,25 +174,10 @@ NodeId ShardSearch::Refuser() const {
   return around_.now().boot_us - refused_at_ < kSeedPatienceUs ? refuser_ : NodeId();
 }
 
-bool ShardSearch::IsOlderRelease(NodeId id) const {
-  const auto asked = asked_.find(id);
-  return asked != asked_.end() && !asked->second.has_answered && asked->second.linked_at &&
-         around_.now().boot_us - *asked->second.linked_at >= kOlderReleaseAfterUs &&
-         around_.wire().IsConnected(id);
-}
-
-bool ShardSearch::HasAnswered(NodeId id) const {
-  return (asked_.contains(id) && asked_.at(id).has_answered) || IsOlderRelease(id);
-}
-
 bool ShardSearch::IsInformed() const {
   const auto answered = [this](const NodeAddress& seed) { return HasAnswered(seed.id); };
-  if (first_answer_at_) {
-    return around_.now().boot_us - *first_answer_at_ >= kSeedPatienceUs ||
-           std::ranges::all_of(ChooseSeeds(), answered);
-  }
-  return std::ranges::any_of(seeds_,
-                             [this](const NodeAddress& seed) { return IsOlderRelease(seed.id); });
+  return first_answer_at_ && (around_.now().boot_us - *first_answer_at_ >= kSeedPatienceUs ||
+                              std::ranges::all_of(ChooseSeeds(), answered));
 }
 
 std::optional<Micros> ShardSearch::RivalSince() const {

@@ -29,9 +29,7 @@ class ShardSearch {
   void OnQuestion(NodeId from, Branch branch);
   void OnAnswer(NodeId from, Branch branch, const ShardMap& answer);
   // False: the map must not get this news.
-  bool OnNews(NodeId from, Branch branch, const GroupNews& news);
-  // A link from this node has opened.
-  void OnLink(NodeId from);
+  bool OnNews(const GroupNews& news);
   // A node of this cluster has dialled this address, and meant another id.
   void CalledBy(const std::vector<NodeAddress>& addresses);
 
@@ -53,7 +51,7 @@ class ShardSearch {
   [[nodiscard]] const store::GroupRecords& heard() const { return heard_; }
   // Every seed has answered, or some have and the others had their time.
   [[nodiscard]] bool IsInformed() const;
-  [[nodiscard]] bool HasAnswered(NodeId id) const;
+  [[nodiscard]] bool HasAnswered(NodeId id) const { return answered_.contains(id); }
   // For each shard that has answered: the version of this shard's record in its log.
   [[nodiscard]] const std::map<Branch, Index>& logged() const { return logged_; }
   // Since when other nodes are reported to lead this branch. Nothing: they are not.
@@ -63,10 +61,6 @@ class ShardSearch {
   [[nodiscard]] NodeId Refuser() const;
 
  private:
-  struct Asked {
-    std::optional<Micros> linked_at;
-    bool has_answered = false;
-  };
   struct Caller {
     std::vector<NodeAddress> addresses;
     Micros at = 0;
@@ -77,7 +71,6 @@ class ShardSearch {
   }
   [[nodiscard]] bool MissesShards() const;
   [[nodiscard]] bool HasMetOtherShards() const;
-  [[nodiscard]] bool IsOlderRelease(NodeId id) const;
   [[nodiscard]] std::vector<NodeAddress> ChooseSeeds() const;
   [[nodiscard]] bool IsRunning(const store::GroupRecord& shard) const;
   void Ask(NodeId id);
@@ -89,7 +82,7 @@ class ShardSearch {
   Micros ask_at_ = 0;
   std::vector<NodeAddress> seeds_;
   uint64_t version_ = 0;
-  std::map<NodeId, Asked> asked_;
+  std::set<NodeId> answered_;
   std::map<NodeId, Caller> callers_;
   store::GroupRecords heard_;
   std::map<Branch, Index> logged_;

@@ -23,8 +23,7 @@ struct SlotOwner {
 // Whether a command can run in all shards, and meet each slot once.
 enum class Coverage : uint8_t {
   kComplete,
-  kUnknown,      // the map lacks an owner or a feature level
-  kUnsupported,  // a shard's feature level is too low
+  kUnknown,  // the map lacks an owner or a feature level
 };
 
 }  // namespace kvorum::server

@@ -36,13 +36,9 @@ bool SlotOwnership::IsComplete() const {
 
 Coverage SlotOwnership::ForAllShards() const {
   bool is_known = around_.member().KnowsFeatureLevel();
-  if (is_known && around_.machine().feature_level() < store::kFencedRelayLevel)
-    return Coverage::kUnsupported;
   for (const auto& [branch, record] : map_.records()) {
     if (branch == map_.branch() || record.slots.empty()) continue;
-    const std::optional<store::FeatureLevel> level = map_.LeadershipOf(branch).level;
-    if (level && *level < store::kFencedRelayLevel) return Coverage::kUnsupported;
-    is_known &= level.has_value();
+    is_known &= map_.LeadershipOf(branch).level.has_value();
   }
   return is_known && IsComplete() ? Coverage::kComplete : Coverage::kUnknown;
 }
