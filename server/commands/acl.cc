@@ -9,7 +9,9 @@
 #include "server/commands/local_call.h"
 #include "server/config/user_files.h"
 #include "server/node/acl/access.h"
+#include "server/node/dispatch/dispatcher.h"
 #include "server/node/edits/file_edits.h"
+#include "server/node/topology/shard_map_cache.h"
 #include "store/command/families.h"
 #include "store/command/opcode.h"
 
@@ -46,14 +48,28 @@ void SetUser(LocalCall& call) {
       store::User(name, 0, false)
           .Apply(rules, {.commands = &call.node.commands(), .syntax_only = true});
   if (!fault.empty()) return call.reply.Error("ERR " + fault);
-  std::vector<std::string> argv{"acl", "setuser",
-                                config.acl_all_channels ? "allchannels" : "resetchannels",
-                                std::string(name)};
+  using store::KeptCategories;
+  const bool has_foreign = std::ranges::any_of(rules, [](std::string_view rule) {
+    return store::WithCategories(Hashed(rule), KeptCategories::kBuiltin) != Hashed(rule);
+  });
+  KeptCategories kept = KeptCategories::kBuiltin;
+  if (has_foreign) {
+    const std::string refusal = call.node.groups().LevelRefusal(store::kAllCategoriesLevel);
+    if (refusal.empty()) kept = KeptCategories::kAll;
+    // This node may not have applied the raise yet.
+    if (!refusal.empty() && call.node.dispatcher().AskForNewestUsers(call.session, call.sequence)) {
+      call.next = next::Again{Stall::kOrder};
+      return;
+    }
+    if (refusal.starts_with("TRYAGAIN")) return call.reply.Error(refusal);
+  }
+  std::vector<std::string> argv{
+      "acl", "setuser", store::RuleOptions::Word(config.acl_all_channels, kept), std::string(name)};
   const auto user = store::FindUser(call.node.access().table(), name);
   const bool by_node = name == store::kDefaultUser && user->HasPassword(store::kNodePassword);
   const std::string own = store::HashPassword(config.requirepass);
   for (const std::string_view rule : rules) {
-    std::string hashed = store::WithoutModuleCategories(Hashed(rule), /*keeps_builtin=*/true);
+    std::string hashed = store::WithCategories(Hashed(rule), kept);
     // A new password is added to the one that ACL GETUSER shows here, and that one can be removed.
     if (by_node && hashed == "!" + own)
       argv.insert(argv.end(), {"#" + own, "!" + std::string(store::kNodePassword)});

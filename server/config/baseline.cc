@@ -8,6 +8,8 @@
 #include "server/config/limits.h"
 #include "store/users/selector.h"
 
+#include "server/config/user_files.h"
+
 namespace kvorum::server {
 namespace {
 
@@ -30,9 +32,9 @@ bool WasReplaced(const Baseline::Rewrite& rewrite, const std::string& key,
                  const store::LineValue& value) {
   const auto before = rewrite.before.find(key);
   if (before == rewrite.before.end()) return false;
-  // The rewrite may be from a time when lines lost the categories of modules.
+  // The rewrite may be from a time when lines kept fewer categories.
   return before->second.value == value ||
-         (value && before->second.value == store::WithoutModuleCategories(*value));
+         (value && before->second.value && LacksOnlyCategories(*before->second.value, *value));
 }
 
 // The oldest version of a file is the likeliest to return, so the second oldest is forgotten.

@@ -46,7 +46,7 @@ struct Baseline {
   ReplicatedLines lines{};                 // a line that differs from these is edited
   std::map<std::string, uint64_t> seen{};  // store::FileEdit::seen, by key
   std::vector<Rewrite> rewrites{};         // oldest first
-  bool has_module_categories = false;      // see Config
+  store::KeptCategories kept_categories = store::KeptCategories::kNone;  // by `lines`
   friend bool operator==(const Baseline&, const Baseline&) = default;
 
   // A baseline in which nothing is edited.

@@ -58,7 +58,8 @@ std::string Baseline::Encode() const {
   }
   PutVarint(out, rewrites.size());
   for (const Rewrite& rewrite : rewrites) PutRewrite(out, rewrite);
-  if (has_module_categories) PutU8(out, 1);
+  if (kept_categories != store::KeptCategories::kNone)
+    PutU8(out, static_cast<uint8_t>(kept_categories));
   PutU32(out, Crc32c(0, out));
   return out;
 }
@@ -78,7 +79,7 @@ std::optional<Baseline> Baseline::Decode(std::string_view bytes) {
   }
   for (uint64_t left = in.Varint(); left > 0 && in.ok(); --left)
     baseline.rewrites.push_back(GetRewrite(in));
-  baseline.has_module_categories = in.remaining() > sizeof(uint32_t) && in.U8() == 1;
+  if (in.remaining() > sizeof(uint32_t)) baseline.kept_categories = store::KeptCategories{in.U8()};
   const uint32_t crc = Crc32c(0, bytes.substr(0, bytes.size() - in.remaining()));
   if (in.U32() != crc || !in.Done()) return std::nullopt;
   return baseline;

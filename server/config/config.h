@@ -21,6 +21,7 @@
 #include "store/keyspace/feature.h"
 #include "store/keyspace/settings.h"
 #include "store/rdb/rdb_form.h"
+#include "store/users/redis8_categories.h"
 
 namespace kvorum::server {
 
@@ -143,9 +144,9 @@ struct Config {
   uint64_t acllog_max_len = 128;
   // No directive: the rules of user_lines or aclfile by name (server/config/user_files.h).
   std::map<std::string, std::string> users;
-  // The same with the rules for @json and its like. They count once builtin-modules is on.
-  std::map<std::string, std::string> users_with_modules;
-  bool has_module_categories = false;
+  // The same, also with the rules for categories that the cluster does not keep yet.
+  std::map<std::string, std::string> users_as_written;
+  store::KeptCategories kept_categories = store::KeptCategories::kNone;
 
   // data of Redis
   std::string import_path;         // empty: no files to import

@@ -158,7 +158,7 @@ ConfigFiles ReadFilesAgain(const Config& config, const std::string& config_file,
                          next.aclfile == config.aclfile;
   store::UserFile users = UserFileOf(fallback);
   if (config.aclfile.empty() ? is_loaded : IsRegularFile(AclPath(config))) {
-    next.has_module_categories = config.has_module_categories;
+    next.kept_categories = config.kept_categories;
     Result<store::UserFile> read = ReadUsers(is_loaded ? next : config, commands);
     if (read.ok()) users = std::move(read).value();
   }

@@ -73,23 +73,28 @@ Result<store::UserFile> ReadUsers(const Config& config, const store::CommandInde
   }
   if (!faults.empty()) return Status(StatusCode::kInvalid, faults);
   for (auto& [name, rules] : users)
-    rules = store::WithoutModuleCategories(std::move(rules), config.has_module_categories);
+    rules = store::WithCategories(std::move(rules), config.kept_categories);
   return users;
 }
 
 Status LoadUsers(Config& config, const store::CommandIndex& commands) {
-  config.has_module_categories = true;
+  config.kept_categories = store::KeptCategories::kAll;
   const Result<store::UserFile> users = ReadUsers(config, commands);
-  config.has_module_categories = false;
   if (!users.ok()) return users.status();
-  config.users = config.users_with_modules = users.value();
-  for (auto& [name, rules] : config.users) rules = store::WithoutModuleCategories(std::move(rules));
+  config.users_as_written = users.value();
+  KeepCategories(config, store::KeptCategories::kNone);
   return Status::Ok();
 }
 
-void UseModuleCategories(Config& config) {
-  config.has_module_categories = true;
-  for (const auto& [name, rules] : config.users_with_modules) config.users[name] = rules;
+void KeepCategories(Config& config, store::KeptCategories kept) {
+  config.kept_categories = kept;
+  for (const auto& [name, rules] : config.users_as_written)
+    config.users[name] = store::WithCategories(rules, kept);
+}
+
+bool LacksOnlyCategories(std::string_view rules, const std::string& line) {
+  return rules != line && (rules == store::WithCategories(line, store::KeptCategories::kNone) ||
+                           rules == store::WithCategories(line, store::KeptCategories::kBuiltin));
 }
 
 bool IsAdministrator(const Config& config, std::string_view name,

@@ -133,6 +133,8 @@ inline constexpr FeatureLevel kSteadyCaptureLevel = 14;
 inline constexpr FeatureLevel kValkeyBloomLevel = 14;
 // The leader tells voters of a large write that waits, and they cut their logs for it.
 inline constexpr FeatureLevel kWantedSpaceLevel = 14;
+// Users keep their rules for the categories of Redis that have no command here.
+inline constexpr FeatureLevel kAllCategoriesLevel = 14;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
 // That of the previous release. Only the state machine knows lower levels, for the entries of old

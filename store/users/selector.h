@@ -18,6 +18,7 @@
 #include "store/command/index.h"
 #include "store/keyspace/glob.h"
 #include "store/users/denial.h"
+#include "store/users/redis8_categories.h"
 
 namespace kvorum::store {
 
@@ -25,15 +26,6 @@ inline constexpr std::string_view kCategories[] = {
     "keyspace", "read",   "write",       "set",       "sortedset",  "list",        "hash",
     "string",   "bitmap", "hyperloglog", "geo",       "stream",     "pubsub",      "admin",
     "fast",     "slow",   "blocking",    "dangerous", "connection", "transaction", "scripting"};
-// Categories of Redis 8. Rules with those that have no command here are accepted and dropped.
-inline constexpr std::string_view kForeignCategory = "@array";
-inline constexpr std::string_view kModuleCategories[] = {
-    "@bloom", "@cms", "@cuckoo", "@json", "@search", "@tdigest", "@timeseries", "@topk"};
-// "@json" and its like, which exist once builtin-modules is on. Until then, callers drop them, too.
-[[nodiscard]] bool IsBuiltinModuleCategory(std::string_view name);
-// Removes the rules with kModuleCategories from a rule, a selector, a part of one, or a whole line.
-// If `keeps_builtin`, only those without commands.
-[[nodiscard]] std::string WithoutModuleCategories(std::string rules, bool keeps_builtin = false);
 [[nodiscard]] bool IsInCategory(const CommandRow& row, std::string_view category);
 
 [[nodiscard]] std::string LowerCase(std::string_view text);
@@ -45,6 +37,12 @@ struct RuleOptions {
   // The names that rules may use. Only the client's node checks them: releases know different ones.
   const CommandIndex* commands = nullptr;
   bool syntax_only = false;  // no errors that depend on the user's present rights
+  // For entries below kAllCategoriesLevel: @array is dropped, and its like are refused.
+  bool lacks_foreign_categories = false;
+
+  // A logged ACL SETUSER has its options in one word.
+  [[nodiscard]] static std::string Word(bool all_channels, KeptCategories kept);
+  [[nodiscard]] static RuleOptions OfWord(std::string_view word);
 };
 
 class Selector {
@@ -86,7 +84,7 @@ class Selector {
 
   static void AddPattern(std::vector<Pattern>& patterns, std::string_view text, uint8_t uses);
   std::string_view AddKeys(std::string_view rule);
-  std::string_view AddCommand(CommandRule rule, const CommandIndex* known);
+  std::string_view AddCommand(CommandRule rule, const RuleOptions& options);
   std::string_view SetDatabases(std::string_view list);
 
   [[nodiscard]] bool AllowsCommand(const CommandRow& row, Argv argv) const;

@@ -62,6 +62,12 @@ std::string_view FaultOfName(const CommandIndex& known, std::string_view name, b
   return row != nullptr && row->subcommand_count != 0 ? kErrName : std::string_view();
 }
 
+bool IsBuiltinModuleCategory(std::string_view name) {
+  return std::ranges::any_of(kCommandGroups, [name](const GroupRow& group) {
+    return !group.module.empty() && group.category == name;
+  });
+}
+
 void AddWord(std::string& text, std::string_view word) {
   if (!word.empty()) text.append(text.empty() ? "" : " ").append(word);
 }
@@ -79,20 +85,25 @@ bool IsOneWord(std::string_view text) {
       text, [](char c) { return c == '\0' || c == ' ' || (c >= '\t' && c <= '\r'); });
 }
 
-bool IsBuiltinModuleCategory(std::string_view name) {
-  return std::ranges::any_of(kCommandGroups, [name](const GroupRow& group) {
-    return !group.module.empty() && group.category == name;
-  });
+std::string RuleOptions::Word(bool all_channels, KeptCategories kept) {
+  return std::string(all_channels ? "allchannels" : "resetchannels") +
+         (kept == KeptCategories::kAll ? "+" : "");
 }
 
-std::string WithoutModuleCategories(std::string rules, bool keeps_builtin) {
+RuleOptions RuleOptions::OfWord(std::string_view word) {
+  return {.all_channels = word.starts_with("allchannels"),
+          .lacks_foreign_categories = !word.ends_with('+')};
+}
+
+std::string WithCategories(std::string rules, KeptCategories kept) {
+  if (kept == KeptCategories::kAll) return rules;
   for (size_t at = rules.starts_with('(') ? 1 : 0; at < rules.size();) {
     const size_t end = std::min(rules.find_first_of(" \t", at), rules.size());
     std::string word = LowerCase(rules.substr(at, end - at));
     if (word.ends_with(')')) word.pop_back();
     if (word.find_first_of("+-") != 0 ||
-        std::ranges::count(kModuleCategories, word.substr(1)) == 0 ||
-        (keeps_builtin && IsBuiltinModuleCategory(word.substr(1)))) {
+        std::ranges::count(kRedis8Categories, word.substr(1)) == 0 ||
+        (kept == KeptCategories::kBuiltin && IsBuiltinModuleCategory(word.substr(1)))) {
       at = end + 1;
     } else if (at > 0 && rules[at - 1] == ' ') {
       rules.erase(--at, word.size() + 1);
@@ -127,7 +138,7 @@ std::string_view Selector::Apply(std::string_view rule, const RuleOptions& optio
     if (all_channels_ && !options.syntax_only) return kErrBehindAllChannels;
     AddPattern(channels_, rule.substr(1), kReadWrite);
   } else if (rule.starts_with('+') || rule.starts_with('-')) {
-    return AddCommand({rule.starts_with('+'), word.substr(1)}, options.commands);
+    return AddCommand({rule.starts_with('+'), word.substr(1)}, options);
   } else {
     return kErrRule;
   }
@@ -153,15 +164,14 @@ std::string_view Selector::AddKeys(std::string_view rule) {
   return {};
 }
 
-std::string_view Selector::AddCommand(CommandRule rule, const CommandIndex* known) {
+std::string_view Selector::AddCommand(CommandRule rule, const RuleOptions& options) {
+  const CommandIndex* const known = options.commands;
   if (rule.name.empty()) return kErrName;
-  if (rule.name == kForeignCategory) return {};
-  const bool is_builtin = IsBuiltinModuleCategory(rule.name);
-  // These never enter the log.
-  if (known != nullptr && !is_builtin && std::ranges::count(kModuleCategories, rule.name) > 0)
-    return {};
-  if (rule.name.starts_with('@')) {
-    if (!is_builtin && std::ranges::count(kCategories, rule.name.substr(1)) == 0) return kErrName;
+  if (std::ranges::contains(kRedis8Categories, rule.name)) {
+    if (options.lacks_foreign_categories && !IsBuiltinModuleCategory(rule.name))
+      return rule.name == "@array" ? "" : kErrName;
+  } else if (rule.name.starts_with('@')) {
+    if (std::ranges::count(kCategories, rule.name.substr(1)) == 0) return kErrName;
   } else if (known != nullptr) {
     const std::string_view fault = FaultOfName(*known, rule.name, rule.allows);
     if (!fault.empty()) return fault;

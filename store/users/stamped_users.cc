@@ -34,11 +34,11 @@ std::optional<std::string> Replay(std::string_view name, std::optional<std::stri
       rules = change.words.front();
       continue;
     }
-    const bool all_channels = change.words.front() == "allchannels";
-    User user(name, 0, all_channels && !rules);
+    const RuleOptions options = RuleOptions::OfWord(change.words.front());
+    User user(name, 0, options.all_channels && !rules);
     if (rules) ApplyRules(user, WordsOf(*rules), {});
     const std::vector<std::string_view> words(change.words.begin() + 1, change.words.end());
-    ApplyRules(user, words, {.all_channels = all_channels});
+    ApplyRules(user, words, options);
     rules = user.Text();
   }
   return rules;

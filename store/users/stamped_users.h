@@ -3,8 +3,8 @@
 // The users of a cluster with several shards, as the replay of their stamped changes
 // (store/keyspace/stamped_items.h).
 //
-// A change of a user is a whole line of rules, or the rules of one ACL SETUSER behind the word
-// "allchannels" or "resetchannels". Keeping only the last value would not do: any change at a shard
+// A change of a user is a whole line of rules, or the rules of one ACL SETUSER behind its
+// RuleOptions::Word. Keeping only the last value would not do: any change at a shard
 // that has missed a revocation would bring the password back everywhere.
 #pragma once
 

@@ -17,16 +17,17 @@ namespace kvorum::store {
 namespace {
 
 // All or nothing. Returns the error, or "".
-std::string SetUser(UserTable& table, std::string_view name, Argv rules, bool all_channels) {
+std::string SetUser(UserTable& table, std::string_view name, Argv rules,
+                    const RuleOptions& options) {
   const std::shared_ptr<const User> old = FindUser(table, name);
-  User user = old != nullptr ? *old : User(name, 0, all_channels);
-  std::string fault = user.Apply(rules, {.all_channels = all_channels});
+  User user = old != nullptr ? *old : User(name, 0, options.all_channels);
+  std::string fault = user.Apply(rules, options);
   if (fault.empty()) PutUser(table, name, user.Text());
   return fault;
 }
 
 void SetDefaultPassword(UserTable& table, std::string_view hash) {
-  (void)SetUser(table, kDefaultUser, WordsOf(DefaultPasswordRules(hash)), false);
+  (void)SetUser(table, kDefaultUser, WordsOf(DefaultPasswordRules(hash)), {});
 }
 
 bool DeleteUsers(UserTable& table, Argv names, resp::Reply& reply) {
@@ -194,7 +195,8 @@ bool ChangeUsers(UserTable& table, Opcode opcode, Argv argv, resp::Reply& reply)
   BeginUserChange(table);
   if (opcode == Opcode::kAclDeluser) return DeleteUsers(table, argv.subspan(2), reply);
   if (opcode == Opcode::kAclSetuser) {
-    const std::string fault = SetUser(table, argv[3], argv.subspan(4), argv[2] == "allchannels");
+    const std::string fault =
+        SetUser(table, argv[3], argv.subspan(4), RuleOptions::OfWord(argv[2]));
     if (!fault.empty()) return reply.Error("ERR " + fault), false;
   } else {
     TakeFile(table, opcode, argv);

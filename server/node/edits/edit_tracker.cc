@@ -39,8 +39,8 @@ EditTracker::EditTracker(Surroundings& around, const store::CommandIndex& comman
       baseline_(Baseline::Of(at_start_,
                              InheritedKeys(around.config(), at_start_, /*after_upgrade=*/false))) {
   if (around.directory() != nullptr) LoadBaseline();
-  if (baseline_.has_module_categories) {
-    UseModuleCategories(around.config());
+  if (baseline_.kept_categories != store::KeptCategories::kNone) {
+    KeepCategories(around.config(), baseline_.kept_categories);
     at_start_ = FilesAtStart(around.config());
   }
   FollowRewrites(at_start_);
@@ -56,6 +56,9 @@ void EditTracker::LoadBaseline() {
   saved_ = bytes.value();
   if (std::optional<Baseline> baseline = Baseline::Decode(saved_)) {
     baseline_ = std::move(*baseline);
+    // Operators must remove this line for the upgrade. That is no edit.
+    const std::string modules(store::RowOf(store::Setting::kBuiltinModules).name);
+    if (ValueIn(baseline_.lines, modules) == "no") SetLine(baseline_.lines, modules, {});
     return ForgetFinalCr(around_.config(), baseline_.lines);
   }
   const std::optional<ReplicatedLines> settings = Baseline::DecodeSettingsOnly(saved_);
@@ -89,19 +92,39 @@ bool EditTracker::IsEditAtUpgrade(const std::string& key) const {
   return false;
 }
 
-// A line that gains its categories in this way is no edit. Otherwise it would be applied again, and
+bool EditTracker::GainsCategories(store::KeptCategories kept) const {
+  return kept > baseline_.kept_categories &&
+         std::ranges::any_of(around_.config().users_as_written, [&](const auto& line) {
+           return store::WithCategories(line.second, kept) != around_.config().users.at(line.first);
+         });
+}
+
+// A line that gains categories is an edit only if its user lacks nothing else. Otherwise it would
 // undo what commands have changed since.
-void EditTracker::FollowModules() {
-  UseModuleCategories(around_.config());
-  baseline_.has_module_categories = true;
+void EditTracker::FollowCategories(store::KeptCategories kept) {
+  KeepCategories(around_.config(), kept);
+  baseline_.kept_categories = kept;
   for (const auto& [name, rules] : around_.config().users) {
     const std::string key = store::UserKey(name);
-    const std::string plain = store::WithoutModuleCategories(rules);
-    if (ValueIn(baseline_.lines, key) == plain) SetLine(baseline_.lines, key, rules);
-    if (pending_.contains(key) && pending_.at(key) == plain) pending_[key] = rules;
-    if (around_.machine().users().exists() && rules != plain && !IsActive(key, rules))
+    if (rules == store::WithCategories(rules, store::KeptCategories::kNone)) continue;
+    const auto lacks = [&rules](const store::LineValue& value) {
+      return value && LacksOnlyCategories(*value, rules);
+    };
+    if (lacks(ValueIn(baseline_.lines, key))) SetLine(baseline_.lines, key, rules);
+    if (pending_.contains(key)) {
+      if (lacks(pending_.at(key))) pending_[key] = rules;
+      continue;
+    }
+    const auto user = store::FindUser(around_.machine().users(), name);
+    if (!around_.machine().users().exists() || user == nullptr || user->Text() == rules) continue;
+    if (lacks(user->Text())) {
+      SetLine(baseline_.lines, key, user->Text());
+      pending_[key] = rules;
+    } else {
       Warn(key +
-           " has no rules for @json or @bloom yet, unlike its line. Add them with ACL SETUSER");
+           " differs from its line, and may lack the line's rules for categories such as "
+           "@json. Add them with ACL SETUSER");
+    }
   }
   SaveOrWarn();
 }

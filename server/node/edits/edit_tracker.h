@@ -35,12 +35,12 @@ class EditTracker {
   // This line of the running configuration was read again.
   void AddEdit(const std::string& key);
 
-  [[nodiscard]] bool MustFollowModules() const {
-    return !baseline_.has_module_categories && around_.machine().settings().has_modules();
-  }
-  void FollowModules();
+  [[nodiscard]] store::KeptCategories kept_categories() const { return baseline_.kept_categories; }
+  // Whether FollowCategories would add words to a line.
+  [[nodiscard]] bool GainsCategories(store::KeptCategories kept) const;
 
   // These need a node that has caught up.
+  void FollowCategories(store::KeptCategories kept);
   void CompareFirstStart();
   // Ends the edits that the cluster's history has, also those made on the disk since the start.
   void FollowHistory();

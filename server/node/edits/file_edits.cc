@@ -26,6 +26,12 @@ FileEdits::FileEdits(Surroundings& around, const store::CommandIndex& commands, 
       tracker_(around, commands),
       client_(around, sessions) {}
 
+store::KeptCategories FileEdits::KeptByCluster() const {
+  const bool keeps_all = around_.machine().feature_level() >= store::kAllCategoriesLevel &&
+                         groups_.LevelRefusal(store::kAllCategoriesLevel).empty();
+  return keeps_all ? store::KeptCategories::kAll : store::KeptCategories::kBuiltin;
+}
+
 bool FileEdits::IsWorthWaiting() const {
   const Micros patience = Micros{around_.config().indoubt_timeout_ms} * 1000;
   return around_.member().core().leader() != NodeId() &&
@@ -41,18 +47,18 @@ uint64_t FileEdits::HistoryFingerprint() const {
 }
 
 void FileEdits::Tend() {
-  if (tracker_.MustFollowModules()) {
-    tracker_.FollowModules();
-    report_due_ |= has_started_;
-  }
   if (has_started_ && !tracker_.has_edits() && !loading_ && !IsReportDue() &&
-      followed_ == HistoryFingerprint()) {
+      !MustFollowCategories() && followed_ == HistoryFingerprint()) {
     waiting_since_.reset();
     return;
   }
   if (!waiting_since_ && around_.member().core().leader() != NodeId())
     waiting_since_ = around_.now().boot_us;
   if (!catch_up_.done() || !client_.IsReady()) return;
+  if (MustFollowCategories()) {
+    tracker_.FollowCategories(KeptByCluster());
+    report_due_ = true;
+  }
   TakeResults();
   const bool lacks_users = !around_.machine().users().exists() && !around_.config().users.empty();
   if (lacks_users) return SendFirstUsers();

@@ -33,6 +33,8 @@ class FileEdits {
   void Tend();
   // An edit is about to take effect, so writes should wait for it.
   [[nodiscard]] bool MayApplySoon() const {
+    if (MustFollowCategories() && tracker_.GainsCategories(KeptByCluster()))
+      return IsWorthWaiting();
     return tracker_.has_edits() && IsWorthWaiting() && !tracker_.DueEdits().empty();
   }
   // The shard has users, and the log does not know yet what the files say.
@@ -54,6 +56,11 @@ class FileEdits {
   std::vector<std::string> BeginAclFileCommand(store::Opcode opcode, const store::UserFile& users);
 
  private:
+  [[nodiscard]] store::KeptCategories KeptByCluster() const;
+  [[nodiscard]] bool MustFollowCategories() const {
+    return tracker_.kept_categories() != store::KeptCategories::kAll &&
+           tracker_.kept_categories() < KeptByCluster();
+  }
   [[nodiscard]] bool IsWorthWaiting() const;
   [[nodiscard]] bool IsReported(const store::UserFile& file) const;
   [[nodiscard]] uint64_t HistoryFingerprint() const;
