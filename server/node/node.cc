@@ -171,7 +171,9 @@ void Node::EndTurn(Now time) {
   parts_->carrier.Send();
   if (parts_->pause.until() != Pause::kNever) parts_->relay.RecallPops();
   parts_->relay.Send();
-  parts_->feature.Tell(parts_->catch_up.AwaitsConversion());
+  parts_->feature.Tell();
+  if (parts_->feature.WatchConversion(parts_->catch_up.AwaitsConversion()))
+    parts_->replies.Resume(Stall::kParked);
   parts_->blocked.EndExpired();
   parts_->catch_up.Look(parts_->leader.cut_off());
   if (ownership().KnowsRemoteNodes()) parts_->health.Probe();

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <utility>
 
 #include "server/config/limits.h"
 
@@ -61,10 +62,7 @@ bool FeatureTeller::HasNews() const {
   return Can() > around_.machine().feature_level() || !around_.machine().meets_minimum();
 }
 
-void FeatureTeller::Tell(bool awaits_conversion) {
-  const Micros now = around_.now().boot_us;
-  awaits_conversion_since_ =
-      awaits_conversion ? std::optional(awaits_conversion_since_.value_or(now)) : std::nullopt;
+void FeatureTeller::Tell() {
   store::FeatureLevel can = Can();
   // A hold at the minimum level must also keep the modules from being turned on.
   if (hold_.level != 0 && !around_.machine().meets_minimum())
@@ -74,6 +72,7 @@ void FeatureTeller::Tell(bool awaits_conversion) {
   if (leader == NodeId() || leader == around_.config().node_id) return;
   // Tell the leader at once when this node can do less than it said before.
   const bool less = can < told_.level;
+  const Micros now = around_.now().boot_us;
   const bool due = leader != told_.to || now - told_.at >= kTellFeatureEveryUs;
   if (!less && !(due && HasNews())) return;
   told_ = {can, leader, now};
@@ -86,13 +85,24 @@ Micros FeatureTeller::NextTelling() const {
   return tells ? told_.at + kTellFeatureEveryUs : std::numeric_limits<Micros>::max();
 }
 
-// A conversion, such as that of each new cluster, may wait an election timeout for a member.
-std::string FeatureTeller::ConversionObstacle() const {
+// A conversion, such as that of each new cluster, may wait an election timeout for a member. And
+// its entries may be slow.
+bool FeatureTeller::WatchConversion(bool awaits_conversion) {
   constexpr Micros kConversionUs = 1'000'000;
+  const raft::Core& core = around_.member().core();
   const Micros now = around_.now().boot_us;
-  if (now - awaits_conversion_since_.value_or(now) <
-      around_.member().core().election_timeout_us() + kConversionUs)
-    return {};
+  if (!awaits_conversion) {
+    awaits_conversion_since_.reset();
+    return is_stuck_ = false;
+  }
+  if (!awaits_conversion_since_ || around_.machine().applied() < core.log().last_index())
+    awaits_conversion_since_ = now;
+  return now - *awaits_conversion_since_ >= core.election_timeout_us() + kConversionUs &&
+         !std::exchange(is_stuck_, true);
+}
+
+std::string FeatureTeller::ConversionObstacle() const {
+  if (!is_stuck()) return {};
   const store::FeatureLevel level = around_.machine().feature_level();
   const std::string finalize = "kvorum-tool upgrade finalize";
   if (level >= store::kMinimumLevel)

@@ -26,9 +26,13 @@ class FeatureTeller {
   // The highest level that this node may be raised to: its release's, or a lower one
   // (feature-level-max, or a hold).
   [[nodiscard]] store::FeatureLevel Can() const;
-  // Once a turn. `awaits_conversion`: see CatchUp.
-  void Tell(bool awaits_conversion);
-  // What an operator must do for a shard that stays below the minimum, or "".
+  // Once a turn.
+  void Tell();
+  // Once a turn. `awaits_conversion`: see CatchUp. True: the shard is stuck from now on.
+  bool WatchConversion(bool awaits_conversion);
+  // The shard stays below the minimum.
+  [[nodiscard]] bool is_stuck() const { return is_stuck_ && !around_.machine().meets_minimum(); }
+  // What an operator must do then, or "".
   [[nodiscard]] std::string ConversionObstacle() const;
   [[nodiscard]] Micros NextTelling() const;  // the greatest Micros: none
 
@@ -49,6 +53,7 @@ class FeatureTeller {
   UpgradeHold hold_;
   Micros share_at_ = 0;
   std::optional<Micros> awaits_conversion_since_;
+  bool is_stuck_ = false;
   struct Told {
     store::FeatureLevel level = 0;
     NodeId to;

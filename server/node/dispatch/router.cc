@@ -446,6 +446,8 @@ std::string Router::Moved(uint16_t slot, const Address& to) {
 Verdict Router::Elsewhere(Session& session, const Request& request, const store::CommandRow& row) {
   const raft::Core& core = around_.member().core();
   if (!WaitsHere(session.source)) {
+    // The client's node knows a leader, so it would wait for ever.
+    if (core.IsLeader() && feature_.is_stuck()) return RefuseWithoutLeader(session, request);
     if (core.IsLeader())
       return Park(session, request);  // handing over: the new leader will soon be known
     session.link->Refuse(session, request.sequence);
@@ -512,8 +514,10 @@ Verdict Router::Park(Session& session, const Request& request, ParkCause cause) 
 Verdict Router::RefuseWithoutLeader(Session& session, const Request& request) {
   if (around_.member().replays() && around_.member().core().IsLeader())
     return Refuse(session, request, "LOADING Kvorum is loading the data into memory");
-  if (const std::string why = feature_.ConversionObstacle(); !why.empty())
-    return Refuse(session, request, std::string(kClusterDown) + ", because " + why);
+  if (feature_.is_stuck()) {
+    return Refuse(session, request,
+                  std::string(kClusterDown) + ", because " + feature_.ConversionObstacle());
+  }
   farewell_.Refused(session);
   return Refuse(session, request, kClusterDown);
 }
