@@ -15,8 +15,6 @@ if(KVORUM_WERROR)
   target_compile_options(kvorum_options INTERFACE -Werror)
 endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  # g++ 12 reports false positives of these with optimization (GCC bugs 105651, 107138).
-  target_compile_options(kvorum_options INTERFACE -Wno-restrict -Wno-maybe-uninitialized)
   # False positives in the standard library. With precompiled headers, g++ forgets that the code is
   # not ours.
   target_compile_options(kvorum_options INTERFACE
@@ -27,7 +25,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   target_compile_options(kvorum_options INTERFACE -Wno-subobject-linkage)
   # The compiler collects its garbage less often.
   target_compile_options(kvorum_options INTERFACE --param=ggc-min-heapsize=524288)
-  if(CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13 AND CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64")
+  if(CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64")
     # -O2 implies these. Without them, g++ rejects our precompiled headers at lower levels.
     set(precompiles "$<NOT:$<BOOL:$<TARGET_PROPERTY:DISABLE_PRECOMPILE_HEADERS>>>")
     target_compile_options(kvorum_options INTERFACE

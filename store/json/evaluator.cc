@@ -42,7 +42,7 @@ Matches Evaluator::Follow(std::span<const Segment> segments, Node first) {
       }
     }
     held_ -= count;
-    current = std::move(found);
+    current.swap(found);
     is_plain &= segment.is_singular();
     if (current.empty() || !ok()) return {};
   }
