@@ -31,10 +31,6 @@ Result<ToolArguments> ToolArguments::Parse(std::span<const std::string> line,
       return wrong("there is no option " + word);
     }
   }
-  for (const auto& [old, name] :
-       {std::pair("--all-groups", "--all-shards"), {"--group", "--shard"}}) {
-    if (arguments.Has(old)) arguments.options.try_emplace(name, arguments.Option(old));
-  }
   return arguments;
 }
 

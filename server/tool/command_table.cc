@@ -179,8 +179,9 @@ ten minutes, and stops if a request of that time would break.
      .synopsis = R"(       kvorum-tool upgrade hold [host:port]
        kvorum-tool upgrade finalize [host:port] [--yes] [--timeout SECONDS]
 )",
-     .details = R"(hold keeps the feature level from rising. Each shard needs one node whose release
-supports that. finalize needs all nodes on the same release.
+     .details = R"(hold keeps the feature level from rising. It refuses a cluster that cannot be
+upgraded one node at a time, and says what to do. finalize needs all nodes on the
+same release, but only a majority of a shard that has the problem upgrade_needed.
 )"},
     {.command = "reload-secrets",
      .forms = {{{ReloadSecrets, kCluster}}},
@@ -197,8 +198,7 @@ for a snapshot and a log of each flushed shard in TMPDIR.
     --dry-run     list the keys that would be restored or skipped
 )"},
     {.command = "backup",
-     .forms = {{{TakeBackup, kCluster, 2,
-                 "--rate= --all-shards --all-groups --recent-log --no-report "}}},
+     .forms = {{{TakeBackup, kCluster, 2, "--rate= --all-shards --recent-log --no-report "}}},
      .summary = "Copy and verify a snapshot of one shard or of all.",
      .synopsis = "       kvorum-tool backup [host:port,...] <file> [--rate BYTES]\n"
                  "       kvorum-tool backup [host:port,...] <directory> --all-shards\n"
@@ -230,7 +230,7 @@ for a snapshot and a log of each flushed shard in TMPDIR.
             .chosen_by = "--config"},
            {.run = RestoreNewNode,
             .words = 3,
-            .options = "--members= --cluster-id= --shard= --group= --slots= --maxmemory= --index= "
+            .options = "--members= --cluster-id= --shard= --slots= --maxmemory= --index= "
                        "--before= --skip= --history= --allow-idle --hold-expiry --reset-users ",
             .check = CheckNewNode}}},
      .summary = "Create a new cluster's data, or copy keys to a running one.",

@@ -116,7 +116,6 @@ class Migration {
 
   [[nodiscard]] bool HasShards() const { return from_cluster_ || target_.servers().size() > 1; }
 
-  // From one server into one shard it only warns, because scripts for release 0.4.0 lack --force.
   Status CheckMemory() {
     auto shards = target_.Infos("memory");
     bool is_full = false;
@@ -129,7 +128,7 @@ class Migration {
                 << " bytes, and its maxmemory is " << most
                 << ". After the cutover it evicts keys or refuses writes\n";
     }
-    if (!is_full || !HasShards() || forced_) return Status::Ok();
+    if (!is_full || forced_) return Status::Ok();
     return {StatusCode::kInvalid,
             "no cutover; Kvorum keeps replicating from Redis. Raise maxmemory, or add --force"};
   }

@@ -75,7 +75,7 @@ class Backups(unittest.TestCase):
             return subprocess.run([TOOL, *arguments], capture_output=True, text=True, timeout=120, check=False,
                                   preexec_fn=limit)
         self.assertIn("140 keys", run("backup", self.address, self.file).stdout)
-        self.assertIn("140 keys", run("backup", self.address, self.folder / "all", "--all-groups").stdout)
+        self.assertIn("140 keys", run("backup", self.address, self.folder / "all", "--all-shards").stdout)
         self.assertEqual(run("verify", self.file).returncode, 4)
 
     def test_keys_come_back_beside_newer_writes_with_the_time_that_they_had_left(self):

@@ -55,7 +55,7 @@ class InContainer(unittest.TestCase):
         with wait_until(lambda: waiting.client(1), "the waiting node listens") as client:
             self.assertRaisesRegex(ReplyError, "LOADING", client, "RAFT", "NODES")
         (self.folder / "hosts").write_text("127.0.0.1 nodes.test\n127.0.0.3 nodes.test\n")
-        for target in (["file"], ["directory", "--all-groups"]):
+        for target in (["file"], ["directory", "--all-shards"]):
             with self.subTest(target):
                 done = self.tool("mount --bind hosts /etc/hosts", "backup", f"nodes.test:{self.port}", *target)
                 self.assertEqual(done.returncode, 0, done.stderr)

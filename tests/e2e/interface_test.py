@@ -3,7 +3,8 @@
 
 Nothing in interface.golden may disappear: commands and their arity, directives and CONFIG SET, INFO
 fields, metrics and their labels, and the command lines of the server and of the tool beside it.
-With KVORUM_REWRITE=1 the test first adds what is new to the file. It never removes a line.
+With KVORUM_REWRITE=1 the test first adds what is new to the file. It never removes a line: that needs
+an upgrade step in the changelog.
 """
 import contextlib
 import os
@@ -21,7 +22,6 @@ GOLDEN = Path(__file__).resolve().with_name("interface.golden")
 GAP = "  # known gap: "
 HOW_TO_ADD = "To add new items: KVORUM_REWRITE=1 python3 tests/e2e/interface_test.py build/release/bin/kvorum-server"
 OPTION = r"(?<![\w-])--[a-z][a-z-]*"
-OLDER_OPTIONS = ("--all-groups", "--group")  # --help has only their new names
 
 
 def run(*argv):
@@ -50,7 +50,7 @@ def tool_options(tool):
             name, words = f"{name} --to", [*words, "--to", "unused"]
         yield f"tool {name}"
         listed = set(re.findall(OPTION, usage.replace("MOMENT", moment))) - set(words)
-        for option in {*re.findall(OPTION, text), *OLDER_OPTIONS} - {"--to"} if listed else ():
+        for option in set(re.findall(OPTION, text)) - {"--to"} if listed else ():
             said = run(tool, *words, option).stdout
             parsed = re.search("needs a value|wrong number of arguments", said)
             if parsed or (option in listed and "there is no option" not in said):
