@@ -9,13 +9,11 @@ groups:
   - name: kvorum
     rules:
       # A node that missed a split or migration still reports the old shards. The newest map is right.
-      # Before 0.5.0, that is the one with the most shards.
       - record: shard:kvorum_superseded
         expr: >-
           group by (job, shard) (kvorum_shard_up) unless on (job, shard)
           (kvorum_shard_up and on (job, instance) topk by (job) (1,
-          kvorum_shard_map_version and on (job, instance) kvorum_shard_up
-          or on (job, instance) count by (job, instance) (kvorum_shard_up)))
+          kvorum_shard_map_version and on (job, instance) kvorum_shard_up))
 
       - alert: KvorumNodeDown
         # A dead node has no series, so its shard comes from its last ones. If service discovery has
@@ -472,10 +470,7 @@ groups:
             The Raft log grows until a snapshot succeeds. Check the free disk space and the server log.
 
       - alert: KvorumLogGrows
-        # The second line is for releases before 0.5.0.
-        expr: >-
-          kvorum_raft_log_since_snapshot_bytes > 3 * kvorum_raft_log_limit_bytes
-          or (kvorum_wal_bytes > 4e9 unless kvorum_raft_log_limit_bytes)
+        expr: kvorum_raft_log_since_snapshot_bytes > 3 * kvorum_raft_log_limit_bytes
         for: 5m
         labels: {severity: warning}
         annotations:

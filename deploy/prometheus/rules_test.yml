@@ -59,6 +59,7 @@ tests:
       - {series: 'kvorum_groups{job="kvorum",instance="a"}', values: '2x90'}
       - {series: 'kvorum_raft_has_leader{job="kvorum",instance="a"}', values: '1x90'}
       - {series: 'kvorum_raft_has_leader{job="kvorum",instance="d"}', values: '1x20 0x70'}
+      - {series: 'kvorum_shard_map_version{job="kvorum",instance="a"}', values: '4x90'}
       - {series: 'kvorum_shard_up{job="kvorum",shard="0-99",instance="a"}', values: '1x90'}
       - {series: 'kvorum_shard_up{job="kvorum",shard="100-16383",instance="a"}', values: '1x20 0x70'}
     promql_expr_test:
@@ -88,6 +89,8 @@ tests:
     input_series:
       - {series: 'up{job="kvorum",instance="a"}', values: '1x90'}
       - {series: 'kvorum_groups{job="kvorum",instance="a"}', values: '2x90'}
+      - {series: 'kvorum_shard_map_version{job="kvorum",instance="a"}', values: '4x90'}
+      - {series: 'kvorum_shard_map_version{job="kvorum",instance="b"}', values: '1x90'}
       - {series: 'kvorum_shard_up{job="kvorum",instance="a",shard="0-99"}', values: '1x90'}
       - {series: 'kvorum_shard_up{job="kvorum",instance="a",shard="100-16383"}', values: '1x90'}
       - {series: 'up{job="kvorum",instance="b"}', values: '1x90'}
@@ -476,7 +479,8 @@ tests:
       - {series: 'up{job="kvorum",instance="a"}', values: '1x90'}
       - {series: 'kvorum_node_info{job="kvorum",instance="a",shard="0-16383",node_id="1",membership="voter"}', values: '1x90'}
       - {series: 'kvorum_snapshot_failures_total{job="kvorum",instance="a"}', values: '0x20 1x70'}
-      - {series: 'kvorum_wal_bytes{job="kvorum",instance="a"}', values: '1000x20 5000000000x70'}
+      - {series: 'kvorum_raft_log_since_snapshot_bytes{job="kvorum",instance="a"}', values: '1000x20 5e9x70'}
+      - {series: 'kvorum_raft_log_limit_bytes{job="kvorum",instance="a"}', values: '1e9x90'}
       - {series: 'process_start_time_seconds{job="kvorum",instance="a"}', values: '1x20 2+1x70'}
     promql_expr_test:
       - expr: 'group by (alertname) (ALERTS{alertstate="firing"})'
