@@ -7,11 +7,6 @@
 
 #include "server/run.h"
 
-// Tests build a second server with lower feature levels, as the release before.
-#ifndef KVORUM_LEVEL_KNOWN
-#define KVORUM_LEVEL_KNOWN kvorum::store::kFeatureLevel
-#endif
-
 // jemalloc reads this before main (see TUNING in its manual). A thread of its own gives back memory
 // that was unused for five seconds. Otherwise only allocations do that, and an idle node would keep
 // it. Only the keyspace gets huge pages, also where the system's default is to give them to all.
@@ -42,5 +37,5 @@ __attribute__((no_sanitize("address", "thread", "undefined"))) void UnmapFreedMe
 }  // namespace
 
 int main(int argc, char** argv) {
-  return kvorum::server::RunServer(argc, argv, KVORUM_LEVEL_KNOWN);
+  return kvorum::server::RunServer(argc, argv);
 }

@@ -250,7 +250,7 @@ void LimitFilesInMemory(Config& config, disk::PosixFiles& files) {
       MemoryForFiles(config.tmpfs_bytes) >> 20, config.machine_memory >> 20);
 }
 
-int RunOnce(const std::vector<std::string>& arguments, store::FeatureLevel level_known) {
+int RunOnce(const std::vector<std::string>& arguments) {
   // Scripts run at fixed addresses. Later, other mappings may have taken them.
   store::LuaRegion::Get();
   ReportCrashes("kvorum-server", kMemoryAdvice);
@@ -265,7 +265,6 @@ int RunOnce(const std::vector<std::string>& arguments, store::FeatureLevel level
     environment.emplace_back(*variable);
   }
   Config config;
-  config.feature_level_known = level_known;
   CommandLine line;
   Status loaded = LoadConfig(arguments, environment, &config, &line);
   TlsService tls(config);
@@ -313,10 +312,10 @@ int RunOnce(const std::vector<std::string>& arguments, store::FeatureLevel level
 
 }  // namespace
 
-int RunServer(int argc, char** argv, store::FeatureLevel level_known) {
+int RunServer(int argc, char** argv) {
   std::vector<std::string> arguments(argv + 1, argv + argc);
   HideSecrets({argv + 1, argv + argc});
-  const int code = RunOnce(arguments, level_known);
+  const int code = RunOnce(arguments);
   if (code != kRestart) return code;
   // A configuration from standard input cannot be read twice, so a supervisor must restart that.
   if (!arguments.empty() && arguments.front() == "-") return 1;

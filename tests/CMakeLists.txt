@@ -7,7 +7,7 @@ add_custom_target(unit-tests)
 kvorum_do_not_optimize_under_asan()
 # Tests find the libraries that they preload beside the programs.
 set(CMAKE_LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-set(extended_programs kvorum-costs kvorum-server-older node_models_test rebalance_plan_test shortcuts_test)
+set(extended_programs kvorum-costs node_models_test rebalance_plan_test shortcuts_test)
 foreach(folder base resp raft disk store bounds model twins check replica metrics server benchmark fuzz sim pods judge tidy mutants e2e chaos)
   if(NOT EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
     continue()

@@ -42,10 +42,6 @@ kvorum_e2e(deploy_test recipes_test WITH ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${PRO
 kvorum_e2e(compose_test kubernetes_test WITH ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${PROJECT_SOURCE_DIR})
 kvorum_e2e(install_test WITH ${PROJECT_BINARY_DIR} ${PROJECT_SOURCE_DIR})
 
-# The same server, with the feature level of the release before. recipes_test upgrades from it.
-kvorum_program(kvorum-server-older SOURCES ${PROJECT_SOURCE_DIR}/server/main.cc LINK kvorum_server)
-target_compile_definitions(kvorum-server-older PRIVATE KVORUM_LEVEL_KNOWN=2)
-
 # The programs of the newest release come from `make released` (released_programs.py). Without
 # them, the cases that run one are skipped, and `make test-all` lists them.
 kvorum_e2e(sharded_upgrade_test upgrade_test WITH ${SERVER})

@@ -249,22 +249,6 @@ class Failures(ShardTest):
         self.assertEqual(far("AUTH", "app", "new"), "OK")
 
 
-class Upgrade(ShardTest):
-    def test_a_change_at_an_older_shard_outlives_its_upgrade(self):
-        with Groups(SERVER, first=2, size=1, start=False) as self.cluster:
-            self.cluster.start(1)
-            self.cluster.start(2, "--feature-level-max", "8")
-            self.cluster.settle(2)
-            wait_until(lambda: self.cluster.info(1)["feature_level"] >= 9, "level 9 in the first shard")
-            for number, change in ((1, ["LOAD", LIBRARY]), (2, ["DELETE", "lib"])):
-                self.cluster.ask(number, "FUNCTION", *change, proxy=True)
-            self.refused("several groups", self.connect(1), "DBSIZE")
-            self.cluster.ask(2, "CONFIG", "SET", "feature-level-max", 0)
-            wait_for_stamps(self.cluster)
-            self.assertEqual(self.cluster.ask(1, "ACL", "SETUSER", "app", proxy=True), "OK")
-            self.assertEqual([self.cluster.ask(number, "FUNCTION", "LIST") for number in (1, 2)], [[], []])
-
-
 class DryRun(ShardTest):
     def test_it_names_the_requests_of_a_follower(self):
         with Groups(SERVER, size=2) as self.cluster:

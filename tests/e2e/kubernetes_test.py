@@ -77,6 +77,7 @@ class Pods(Containers):
     def start_all(self) -> None:
         # The user must be able to read the programs, wherever they were built.
         self.image.mkdir()
+        shutil.copytree(BIN / "../lib/kvorum", self.image.parent / "lib/kvorum")
         for path in (self.server, SOURCE / "deploy/docker/entrypoint.sh", self.configuration):
             shutil.copy(path, self.image)
         os.chmod(self.folder, 0o755)

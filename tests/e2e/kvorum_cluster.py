@@ -41,6 +41,7 @@ VERSION = re.search(r"project\(kvorum VERSION (\S+)", _root.joinpath("CMakeLists
 _features = _root.joinpath("store/keyspace/feature.h").read_text("utf-8")
 # The newest feature level, and the release that brings it.
 LEVEL, RELEASE = max((int(level), name) for level, name in re.findall(r'^ +\{(\d+),\s+"([\d.]+)",', _features, re.M))
+MINIMUM_LEVEL = int(re.search(r"kMinimumLevel = (\d+)", _features)[1])
 PR_SET_PDEATHSIG = 1
 _libc = ctypes.CDLL(None, use_errno=True)
 PORTS = range(20000, 32000)  # below the ports of outgoing connections
@@ -551,7 +552,7 @@ class Cluster:
 
     def has_started(self, number):
         """Whether the node knows a leader and has applied what it knows to be committed. A new shard begins
-        at feature level 1, and raises it as soon as all its members run."""
+        at feature level 1, and serves only after its first raise."""
         try:
             with self.client(number, timeout=1.0) as client:
                 reply = client("RAFT", "INFO")
@@ -560,8 +561,7 @@ class Cluster:
         except ReplyError as error:
             return error.word != "LOADING"  # the node serves, but tells nothing without a password
         info = dict(zip(reply[::2], reply[1::2], strict=True))
-        level_will_rise = (info[b"feature_level"] == 1 and info[b"feature_level_max"] != 1
-                           and info[b"voters"] + info[b"learners"] <= len(self.running()))
+        level_will_rise = info[b"feature_level"] == 1 and not 0 < info[b"feature_level_max"] < MINIMUM_LEVEL
         return bool(info[b"leader"]) and info[b"applied_index"] >= info[b"commit_index"] and not level_will_rise
 
     def wait_for_follower(self, patience=PATIENCE_S):

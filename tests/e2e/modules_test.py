@@ -62,11 +62,12 @@ class NewCluster(ModulesTest):
         cluster.kill(cluster.wait_for_leader())
         self.check(self.connect(cluster))
 
-    def test_a_configuration_can_keep_them_off(self):
-        cluster = self.enterContext(Mixed(SERVER, "--builtin-modules", "no", nodes=1))
-        cluster.start_all()
-        cluster.wait_for_level(LEVEL)
-        self.refused("^ERR unknown command 'JSON.GET'.*builtin-modules", self.connect(cluster), "JSON.GET", "k")
+    def test_no_configuration_turns_them_off(self):
+        for words in (), ("--check-config",):
+            done = subprocess.run([SERVER, *words, "--builtin-modules", "no"], text=True, timeout=60, check=False,
+                                  stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+            self.assertEqual(done.returncode, 1)
+            self.assertIn("always on", done.stdout)
 
     def test_the_first_users_have_their_categories(self):
         file = Path(self.enterContext(tempfile.TemporaryDirectory()), "users.acl")
@@ -136,6 +137,36 @@ class Upgrade(ModulesTest):
         file.write_text("user app on >second ~* +@all -@json -@bloom\n")
         cluster.run(1, SERVER, *options)
         wait_until(lambda: b"+@all -@json -@bloom" in self.connect(cluster)("ACL", "GETUSER", "app"), "the edit")
+
+    def test_a_held_cluster_without_modules_is_told_to_turn_them_on(self):
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        old = released_program(NEWEST, "kvorum-server", folder)
+        for size in 1, 3:
+            with self.subTest(size=size), Mixed(old, "--builtin-modules", "no", nodes=size) as cluster:
+                def tool(program, *words, port=cluster.nodes[size].port):
+                    return subprocess.run([program, *words, "--cluster", f"127.0.0.1:{port}"], text=True, timeout=60,
+                                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False).stdout
+                new_tool = Path(SERVER).with_name("kvorum-tool")
+                cluster.start_all()
+                cluster.wait_for_level(COMMITS[NEWEST])
+                self.connect(cluster)("SET", "k", "v")
+                self.assertRegex(tool(new_tool, "upgrade", "hold"), "nothing is held.*CONFIG SET builtin-modules yes")
+
+                self.assertIn("is held", tool(released_program(NEWEST, "kvorum-tool", folder), "upgrade", "hold"))
+                cluster.terminate(1)
+                cluster.runs[1] = (SERVER, ())
+                cluster.start(1)
+                wait_until(lambda: "JSON and search are off" in tool(new_tool, "status"), "the reason")
+                client = self.enterContext(cluster.client(1, proxy=True))
+                if size == 1:
+                    self.refused("^CLUSTERDOWN .*CONFIG SET builtin-modules yes", client, "GET", "k")
+                else:
+                    cluster.wait_for_leader()
+                    self.assertEqual(client.pipeline([("SET", "k", "v"), ("GET", "k")]), ["OK", b"v"])
+                client = self.enterContext(cluster.client(1, proxy=True))
+                self.assertEqual(client("CONFIG", "SET", "builtin-modules", "yes"), "OK")
+                self.assertEqual(client.pipeline([("JSON.SET", "d", "$", 1), ("GET", "k")]), ["OK", b"v"])
+                self.assertIn(f"held at feature level {COMMITS[NEWEST]}", tool(new_tool, "status"))
 
 
 if __name__ == "__main__":

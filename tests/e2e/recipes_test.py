@@ -15,10 +15,9 @@ import sys
 import tempfile
 import time
 import unittest
-from pathlib import Path
 
 import kvorum_manual
-from kvorum_cluster import LEVEL, PATIENCE_S, Client, ClusterClient, ReplyError, die_with_parent, free_port, wait_until
+from kvorum_cluster import LEVEL, Client, ClusterClient, ReplyError, die_with_parent, free_port, wait_until
 from kvorum_groups import fields_of
 from kvorum_manual import RELEASED, key_restores, recipe
 from kvorum_tls import Authority
@@ -45,7 +44,6 @@ class Recipes(unittest.TestCase):
         self.machines = {}  # by host; a new node gets a new one
         self.servers = {}   # by node id
         self.port_of = {}
-        self.release = "kvorum-server"
         # What stands for the paths and example values of the pages.
         self.examples = {"/archive": self.path("archive"), "/backup/kvorum.snap": self.path("kvorum.snap"),
                          "/backup/kvorum": self.path("backup"), "/etc/kvorum/kvorum.conf": self.path("kvorum.conf")}
@@ -128,7 +126,7 @@ class Recipes(unittest.TestCase):
         words = self.local(["127.0.0.1" if word == "0.0.0.0" else word for word in words])
         if "--dir" not in words:
             words += ["--dir", machine.folder]  # each machine's own configuration file would name it
-        words[0] = os.path.join(BINARIES, self.release)
+        words[0] = os.path.join(BINARIES, "kvorum-server")
         with open(os.path.join(machine.folder, "log"), "ab") as log:
             self.servers[number] = subprocess.Popen(
                 [*words, *self.port_options(machine)], stdout=log, stderr=log, preexec_fn=die_with_parent,
@@ -192,36 +190,6 @@ class Operations(Recipes):
         self.assertEqual(wait_until(lambda: self.run_line(remove) == "OK" and "OK", "RAFT REMOVE"), "OK")
         self.assertEqual(self.run_line(start), 4)
         self.wait_for_voters(1, 3, 4)
-        self.kept()
-
-    def level(self, number):
-        return fields_of(self.ask(number, "RAFT", "INFO") or []).get("feature_level")
-
-    def roll(self, title, release):
-        self.release = release
-        for line in recipe(RELEASED, title):
-            self.run_line(line)
-            if line.startswith("kvorum-server"):
-                number = int(line.split("--node-id ")[1].split()[0])
-                wait_until(lambda number=number: self.level(number) is not None, f"node {number} answers")
-                self.wait_for_voters(1, 2, 3)
-
-    def test_upgrade_taken_back_and_made(self):
-        self.release = "kvorum-server-older"
-        self.grow()
-        self.roll("Rolling upgrade", "kvorum-server")
-        self.roll("Roll back", "kvorum-server-older")
-        self.roll("Rolling upgrade", "kvorum-server")
-        self.kept()
-        lines = recipe(RELEASED, "Finalize the upgrade")
-
-        def levels():
-            return [self.level(number) for number in (1, 2, 3)]
-        wait_until(lambda: levels() == [2, 2, 2], "all nodes have executed their logs")
-        for line in lines:
-            self.assertEqual(levels(), [2, 2, 2])
-            self.assertEqual(self.run_line(line), "OK")
-        wait_until(lambda: levels() == [LEVEL] * 3, "the level is raised")
         self.kept()
 
     def test_what_happened(self):

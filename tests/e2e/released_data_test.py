@@ -3,10 +3,9 @@
 
 Data directories that released servers have written must open for ever, whole and unchanged.
 released/ has such directories for each release, and fingerprints of what a client read from them.
-First the data keep the feature level that they were written with, and every
-reply must be the old one. Then the level rises, and only replies that it corrects may differ.
-The same holds for shards, backups and archives, and for two of three nodes. A Raft log must replay to the
-digests of its release. Only the tests that run the newest release need `make released`.
+The same holds for shards, backups and archives, and for two of three nodes. While their level is held, the
+data of older releases stay as they are. A Raft log must replay to the digests of its release. Only the tests that
+run the newest release need `make released`.
 
 $RELEASED_DATA, or else $RELEASED_PROGRAMS, may name a folder with larger data of each release.
 """
@@ -22,7 +21,7 @@ import unittest
 from pathlib import Path
 
 import kvorum_sample_data as sample
-from kvorum_cluster import LEVEL, Cluster, Node, ReplyError, wait_until
+from kvorum_cluster import LEVEL, MINIMUM_LEVEL, Cluster, Node, ReplyError, wait_until
 from kvorum_groups import fields_of
 from kvorum_releases import COMMITS, FIRST_WITH_MODULES, NEWEST, unpack
 from record_release import FIXTURES, TOOL_LEVEL, as_text
@@ -76,21 +75,14 @@ class StoredData:
         self.opens("three")
 
     def opens(self, name):
-        for commit, level in COMMITS.items():
-            with self.subTest(commit=commit), \
-                    Data(self.fixtures / commit / f"{name}.tar.xz", "--feature-level-max", level) as cluster:
-                cluster.start_all()
-                leader = cluster.wait_for_leader()
-                self.assertEqual(cluster.level(leader), level)
-                self.check(cluster, leader, commit, name)
-                # Another start, now with the newest level.
-                for number in cluster.nodes:
-                    self.assertEqual(cluster.terminate(number), 0)
-                cluster.options[-1] = 0
-                cluster.start_all()
-                leader = cluster.wait_for_leader()
-                cluster.wait_for_level(LEVEL)
-                self.check(cluster, leader, commit, name)
+        for commit in COMMITS:
+            with self.subTest(commit=commit), Data(self.fixtures / commit / f"{name}.tar.xz") as cluster:
+                for _start in "converts", "finds the data converted":
+                    cluster.start_all()
+                    cluster.wait_for_level(LEVEL)
+                    self.check(cluster, cluster.wait_for_leader(), commit, name)
+                    for number in cluster.nodes:
+                        self.assertEqual(cluster.terminate(number), 0)
 
     def test_two_of_three_nodes(self):
         for commit, missing in zip(COMMITS, itertools.cycle((3, 2, 1))):
@@ -98,7 +90,7 @@ class StoredData:
                 for number in cluster.nodes.keys() - {missing}:
                     cluster.start(number)
                 self.check(cluster, cluster.wait_for_leader(), commit, "three")
-                # The feature level rises only when all members run.
+                cluster.wait_for_level(MINIMUM_LEVEL)
                 cluster.start(missing)
                 cluster.wait_for_level(LEVEL)
                 self.check(cluster, cluster.wait_for_leader(), commit, "three")
@@ -179,6 +171,27 @@ class LargeFixtures(StoredData, unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
 
+class Held(unittest.TestCase):
+    def test_a_majority_is_backed_up_and_finalized(self):
+        commit = list(COMMITS)[-2]
+        level = COMMITS[commit]
+        with Data(FIXTURES / commit / "three.tar.xz", "--feature-level-max", level) as cluster:
+            def tool(*words):
+                return subprocess.run([Path(SERVER).with_name("kvorum-tool"), *words], text=True, timeout=60,
+                                      env={"KVORUMTOOL_CLUSTER": f"127.0.0.1:{cluster.nodes[1].port}"},
+                                      stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False).stdout
+            cluster.start(1)
+            cluster.start(2)
+            wait_until(lambda: tool("status").count(f"feature level {level} is held") == 2, "the reason")
+            with cluster.client(1, proxy=True) as client:
+                self.assertRaisesRegex(ReplyError, "^CLUSTERDOWN .*upgrade finalize", client, "SET", "k", "v")
+            self.assertIn("verified", tool("backup", os.path.join(cluster.folder, "backup")))
+            self.assertIn("A rolling upgrade starts from 0.8.0", tool("upgrade", "hold"))
+            self.assertEqual([cluster.level(1), cluster.level(2)], [level, level])
+            self.assertIn(f"level {MINIMUM_LEVEL} or higher", tool("upgrade", "finalize", "--yes"))
+            SmallFixtures().check(cluster, cluster.wait_for_leader(), commit, "three")
+
+
 class ModulesOff(unittest.TestCase):
     """A Raft log of 0.8.0 with `builtin-modules no`, whose users were given the rule -@json."""
 
@@ -199,7 +212,13 @@ class ModulesOff(unittest.TestCase):
         for user, password in ("from-command", "command-password"), ("from-file", "file-password"):
             self.assertEqual(self.client.pipeline([("AUTH", user, password), ("SET", user, 1)]), ["OK", "OK"])
         # Only the file still has its rule.
-        self.assertRaisesRegex(ReplyError, "^NOPERM|^ERR unknown command", self.client, "JSON.SET", "new", "$", "1")
+        self.assertRaisesRegex(ReplyError, "^NOPERM", self.client, "JSON.SET", "new", "$", "1")
+
+
+def has_replayed(cluster):
+    with cluster.client(1) as client:
+        info = fields_of(client("RAFT", "INFO"))
+    return info["role"] == b"leader" and info["applied_index"] == info["last_index"]
 
 
 class Replays(unittest.TestCase):
@@ -223,7 +242,8 @@ class Replays(unittest.TestCase):
             with Cluster(SERVER, nodes=1, options=("--feature-level-max", COMMITS[commit]), start=False) as new:
                 new.nodes[1].dir = os.path.join(self.folder, commit, name)
                 new.start(1)
-                with new.client(wait_until(new.leader, "a leader")) as client:
+                wait_until(lambda: has_replayed(new), "the replay")
+                with new.client(1) as client:
                     self.assertEqual(digest_of(client), digest)
 
 

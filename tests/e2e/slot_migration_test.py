@@ -240,16 +240,6 @@ class SlotMigration(unittest.TestCase):
         self.tool("rebalance", 1, "--drain", 2, "--retire")
         self.assertEqual(cluster.ask(1, "MSET", "a", 1, "b", 2), "OK")
 
-    def test_every_shard_needs_the_feature_level(self):
-        cluster = self.cluster = self.enterContext(Groups(SERVER, first=3, size=1, start=False))
-        cluster.start(3, "--feature-level-max", "9")
-        cluster.start_all()
-        cluster.settle(3)
-        with self.assertRaisesRegex(ReplyError, "feature level 10"):
-            cluster.begin_migration(1, 2, 0, 9)
-        self.refuses("feature level 10", 1, "RAFT", "SPLIT", 9, "EMPTY")
-        self.assertIn("finish the upgrade", self.tool("rebalance", 1, code=1))
-
     def test_a_lost_empty_shard_is_retired_by_force(self):
         cluster = self.start()
         self.tool("rebalance", 1, "--drain", 2)
