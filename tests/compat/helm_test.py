@@ -129,7 +129,8 @@ class Lifecycle(unittest.TestCase):
         cls.folder = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
         cls.plane = cls.enterClassContext(ControlPlane(cls.folder, GATEWAY))
         cls.runner = PodRunner(cls.plane, cls.folder)
-        cls.runner.add_image(f"kvorum:{VERSION}", BIN / "kvorum-server", BIN / "kvorum-tool")
+        cls.runner.add_image(f"kvorum:{VERSION}", BIN / "kvorum-server", BIN / "kvorum-tool",
+                             *BIN.glob("../lib/kvorum/*"))
         cls.plane.start()
         cls.runner.start()
         cls.addClassCleanup(cls.runner.stop)

@@ -112,7 +112,8 @@ class Pod:
         command = ["nsenter", "-t", self.network.pid, "-n", "unshare", "-m", "sh", "-ec", ENTER, "enter",
                    self.folder / "root", *self.mounts, "--",
                    "setpriv", "--reuid", user["runAsUser"], "--regid", user["runAsGroup"], "--clear-groups",
-                   "--pdeathsig", "KILL", "env", "-i", *(f"{name}={value}" for name, value in self.variables.items()),
+                   "--pdeathsig", "KILL", "env", "-i", "LD_LIBRARY_PATH=/image",
+                   *(f"{name}={value}" for name, value in self.variables.items()),
                    *(expand(word, self.variables) for word in words)]
         with open(self.folder / "log", "ab") as log:
             return subprocess.Popen(list(map(str, command)), stdin=subprocess.DEVNULL, stdout=log, stderr=log)

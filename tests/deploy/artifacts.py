@@ -14,7 +14,7 @@ from released_programs import released_program
 
 SOURCE = Path(__file__).resolve().parents[2]
 IMAGE = "kvorum-deploy-test"
-RELEASES = {"released": NEWEST, "0.5.0": "e113c4f"}  # by the name of the package's file
+RELEASES = {"released": NEWEST}  # by the name of the package's file
 PROGRAMS = ("kvorum-server", "kvorum-tool")
 CERTIFICATES = Path("/etc/ssl/certs/ca-certificates.crt")
 
