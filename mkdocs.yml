@@ -10,11 +10,6 @@ validation:
   links: {anchors: warn, absolute_links: warn, unrecognized_links: warn}
 not_in_nav: |
   /repository/
-  /backups.md
-  /groups.md
-  /moving-in.md
-  /setup.md
-  /trouble.md
 theme:
   name: material
   font: false  # The theme would load its fonts from another host.

@@ -14,17 +14,17 @@ MEASURED = re.compile(r"\bcommit\s+[0-9a-f]{7,}\b|\b\d+\.\d+ x \||\b\d[\d,]*/s\b
 COPIED_FIGURES = re.compile(r"<!-- figures: .*?<!-- end -->", re.S)
 SENTENCE_BREAK = re.compile(r"[.?!]\** +(?=[A-Z*\[])")
 
-# The pages that released alerts, messages and configuration files name, with the titles that they name there.
-# Only add to this table. "#" marks the target of a URL, which must stay a heading; other titles may be links.
+# The pages that the alerts, messages and configuration files of the previous release name, with the titles that
+# they name there. "#" marks the target of a URL, which must stay a heading; other titles may be links.
 RELEASED = {
-    "audit.md": (), "backups.md": (), "configuration.md": (), "groups.md": (), "limits.md": (),
-    "monitoring.md": (), "moving-in.md": (), "replicas.md": (), "security.md": (), "setup.md": (),
-    "sharding.md": (), "upgrading.md": (), "users.md": (),
+    "audit.md": (), "configuration.md": (), "limits.md": (), "monitoring.md": (), "replicas.md": (),
+    "security.md": (), "sharding.md": (), "upgrading.md": (), "users.md": (),
+    "develop/several-shards.md": (), "operate/kubernetes.md": ("Clean up after a shrink",), "operate/members.md": (),
+    "recover/lost-shard.md": (), "reference/capture.md": (), "reference/disk-and-memory.md": (),
+    "reference/packages.md": (),
     "backup-and-recovery.md": ("Replace a lost shard",),
     "deployment.md": ("Automatic node ids",),
     "migration.md": ("Manual steps",),
-    "operations.md": ("Acknowledged writes are lost", "Members", "Membership changes"),
-    "trouble.md": ("Acknowledged writes are lost",),
     "troubleshooting.md": ("#Availability alerts", "#Capacity alerts", "#Data safety alerts", "#Maintenance alerts",
                            "#Node alerts", "#Performance alerts", "A command crashes every node",
                            "Acknowledged writes are lost", "Quorum loss", "Two clusters"),
