@@ -8,8 +8,6 @@
 #include "server/config/limits.h"
 #include "store/users/selector.h"
 
-#include "server/config/user_files.h"
-
 namespace kvorum::server {
 namespace {
 
@@ -33,8 +31,11 @@ bool WasReplaced(const Baseline::Rewrite& rewrite, const std::string& key,
   const auto before = rewrite.before.find(key);
   if (before == rewrite.before.end()) return false;
   // The rewrite may be from a time when lines kept fewer categories.
-  return before->second.value == value ||
-         (value && before->second.value && LacksOnlyCategories(*before->second.value, *value));
+  const auto lacks_categories = [&](store::KeptCategories kept) {
+    return value && before->second.value == store::WithCategories(*value, kept);
+  };
+  return before->second.value == value || lacks_categories(store::KeptCategories::kNone) ||
+         lacks_categories(store::KeptCategories::kBuiltin);
 }
 
 // The oldest version of a file is the likeliest to return, so the second oldest is forgotten.

@@ -92,11 +92,6 @@ void KeepCategories(Config& config, store::KeptCategories kept) {
     config.users[name] = store::WithCategories(rules, kept);
 }
 
-bool LacksOnlyCategories(std::string_view rules, const std::string& line) {
-  return rules != line && (rules == store::WithCategories(line, store::KeptCategories::kNone) ||
-                           rules == store::WithCategories(line, store::KeptCategories::kBuiltin));
-}
-
 bool IsAdministrator(const Config& config, std::string_view name,
                      std::optional<std::string_view> password) {
   const auto rules = config.users.find(std::string(name));

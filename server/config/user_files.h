@@ -23,8 +23,6 @@ Result<store::UserFile> ReadUsers(const Config& config, const store::CommandInde
 Status LoadUsers(Config& config, const store::CommandIndex& commands);
 // From now on, user lines keep their rules for these categories.
 void KeepCategories(Config& config, store::KeptCategories kept);
-// Whether `rules` are those of `line`, after an older feature level has dropped some categories.
-[[nodiscard]] bool LacksOnlyCategories(std::string_view rules, const std::string& line);
 // For a node that has no log yet: whether its configuration lets this client send RAFT BEGIN.
 bool IsAdministrator(const Config& config, std::string_view name,
                      std::optional<std::string_view> password);

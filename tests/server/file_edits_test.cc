@@ -209,14 +209,15 @@ TEST(FileEdit, AppliesAtAnUpgradeIfTheFileStillHasGeneratedLines) {
 TEST(FileEdit, AUserGainsDroppedCategoriesUnlessACommandHasChangedIt) {
   FileCluster cluster({.level = store::kMinimumLevel}, {});
   for (const uint64_t id : {1, 2, 3}) {
-    cluster.EditLine(
-        id, "maxclients",
-        "100\nuser same on nopass +@all -@timeseries -@json\nuser changed on nopass +@all -@array");
+    cluster.EditLine(id, "maxclients",
+                     "100\nuser same on nopass +@all -@timeseries -@json\nuser changed on nopass "
+                     "+@all -@array\nuser revoked on nopass +get +@json");
     cluster.Restart(id);
   }
   const auto list = [&cluster] { return cluster.Ask(2, "ACL LIST"); };
   EXPECT_TRUE(list().contains("+@all -@json\r\n")) << list();
   EXPECT_EQ(cluster.Ask(1, "ACL SETUSER changed off"), "+OK\r\n");
+  EXPECT_EQ(cluster.Ask(1, "ACL SETUSER revoked -@all +get"), "+OK\r\n");
   for (const uint64_t id : {1, 2, 3}) cluster.Ask(id, "CONFIG SET feature-level-max 0");
   cluster.world().Advance(3'000'000);
   EXPECT_TRUE(list().contains("+@all -@timeseries -@json\r\n")) << list();
@@ -225,6 +226,7 @@ TEST(FileEdit, AUserGainsDroppedCategoriesUnlessACommandHasChangedIt) {
   EXPECT_EQ(cluster.Ask(1, "ACL SETUSER same off"), "+OK\r\n");
   for (const uint64_t id : {1, 2, 3}) cluster.Restart(id);
   EXPECT_TRUE(list().contains("user same off")) << list();
+  EXPECT_FALSE(list().contains("+@json")) << list();
 }
 
 TEST(FileEdit, ALineFromAclListInATemplateIsHandwritten) {

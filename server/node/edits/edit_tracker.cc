@@ -99,31 +99,29 @@ bool EditTracker::GainsCategories(store::KeptCategories kept) const {
          });
 }
 
-// A line that gains categories is an edit only if its user lacks nothing else. Otherwise it would
-// undo what commands have changed since.
+// A line that gains categories is an edit only if its user came from that line, and is unchanged.
+// Otherwise it would undo what commands have done.
 void EditTracker::FollowCategories(store::KeptCategories kept) {
+  const store::UserFile former = around_.config().users;
+  const store::UserTable::FileHashes hashes = store::HashesOf(former);
   KeepCategories(around_.config(), kept);
   baseline_.kept_categories = kept;
   for (const auto& [name, rules] : around_.config().users) {
     const std::string key = store::UserKey(name);
-    if (rules == store::WithCategories(rules, store::KeptCategories::kNone)) continue;
-    const auto lacks = [&rules](const store::LineValue& value) {
-      return value && LacksOnlyCategories(*value, rules);
-    };
-    if (lacks(ValueIn(baseline_.lines, key))) SetLine(baseline_.lines, key, rules);
+    const std::string& plain = former.at(name);
+    if (rules == plain) continue;
+    const bool was_reported = Reported() != nullptr && Reported()->contains(name) &&
+                              Reported()->at(name) == hashes.at(name);
     if (pending_.contains(key)) {
-      if (lacks(pending_.at(key))) pending_[key] = rules;
-      continue;
-    }
-    const auto user = store::FindUser(around_.machine().users(), name);
-    if (!around_.machine().users().exists() || user == nullptr || user->Text() == rules) continue;
-    if (lacks(user->Text())) {
-      SetLine(baseline_.lines, key, user->Text());
+      if (pending_.at(key) == plain) pending_[key] = rules;
+    } else if (was_reported && IsActive(key, plain)) {
       pending_[key] = rules;
     } else {
-      Warn(key +
-           " differs from its line, and may lack the line's rules for categories such as "
-           "@json. Add them with ACL SETUSER");
+      if (ValueIn(baseline_.lines, key) == plain) SetLine(baseline_.lines, key, rules);
+      if (around_.machine().users().exists() && !IsActive(key, rules))
+        Warn(key +
+             " differs from its line, and may lack the line's rules for categories such as "
+             "@json. Add them with ACL SETUSER");
     }
   }
   SaveOrWarn();
