@@ -69,8 +69,8 @@ void FeaturePoll::ProposeIfDue(UnixMs log_time) {
       member_.Tell("feature-level-proposed",
                    {{"level", uint64_t{allowed}}, {"index", proposed_.value()}});
     }
-  } else if (!machine.meets_minimum()) {
-    Propose(EncodeModulesOn(log_time), level);
+  } else if (!machine.meets_minimum() && Propose(EncodeModulesOn(log_time), level)) {
+    member_.seams.clients.Warn("turning on JSON, Bloom filters and search, which is final");
   }
 }
 

@@ -168,6 +168,24 @@ class Upgrade(ModulesTest):
                 self.assertEqual(client.pipeline([("JSON.SET", "d", "$", 1), ("GET", "k")]), ["OK", b"v"])
                 self.assertIn(f"held at feature level {COMMITS[NEWEST]}", tool(new_tool, "status"))
 
+    def test_each_shard_turns_its_modules_on_under_a_hold(self):
+        old = released_program(NEWEST, "kvorum-server", self.enterContext(tempfile.TemporaryDirectory()))
+        cluster = self.enterContext(Groups(old, first=2, size=1, start=False))
+        for number in cluster.nodes:
+            cluster.start(number, "--builtin-modules", "no")
+        cluster.settle(2)
+        cluster.server = SERVER
+        for number in cluster.nodes:
+            wait_until(lambda number=number: cluster.info(number)["feature_level"] == COMMITS[NEWEST], "the level")
+            cluster.ask(number, "RAFT", "UPGRADE", 1, "HOLD", COMMITS[NEWEST])
+            cluster.terminate(number)
+            cluster.start(number)
+            wait_until(lambda number=number: b"are off" in cluster.info(number)["upgrade_needed"], "the reason")
+        for number in cluster.nodes:
+            self.assertEqual(cluster.ask(number, "CONFIG", "SET", "builtin-modules", "yes"), "OK")
+        self.assertEqual(self.connect(cluster, 1).pipeline([("JSON.SET", key, "$", 1) for key in "ab"]), ["OK"] * 2)
+        self.assertEqual(cluster.info(2)["feature_level"], COMMITS[NEWEST])
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -106,8 +106,11 @@ std::string FeatureTeller::ConversionObstacle() const {
   const store::FeatureLevel level = around_.machine().feature_level();
   const std::string finalize = "kvorum-tool upgrade finalize";
   if (level >= store::kMinimumLevel)
-    return "JSON and search are off: run CONFIG SET builtin-modules yes, or " + finalize;
+    return "JSON and search are off: send CONFIG SET builtin-modules yes to this node, or run " +
+           finalize;
   const std::string state = "feature level " + std::to_string(level);
+  if (Can() < store::kMinimumLevel && hold_.level == 0)
+    return state + " is held by feature-level-max: remove that, or run " + finalize;
   if (Can() < store::kMinimumLevel) return state + " is held: run " + finalize;
   return state + " is too old: upgrade the other nodes to " +
          std::string(store::ReleaseOf(store::kMinimumLevel)) +

@@ -175,6 +175,12 @@ class ShardBroadcast::Change {
 bool ShardBroadcast::IsFor(const Session& session, const Request& request,
                            const store::CommandRow& row) const {
   if (LogsInElsewhere(session.source) || session.login.name.empty()) return false;
+  // Such a shard hosts no relays, and the others may not either. So each turns its modules on
+  // alone.
+  const store::Machine& machine = around_.machine();
+  if (row.opcode == store::Opcode::kConfigSet && machine.feature_level() >= store::kMinimumLevel &&
+      !machine.meets_minimum())
+    return false;
   if (row.Has(store::kFlagChangesUsers)) return row.opcode != store::Opcode::kAclSave;
   if (store::IsReplicaOf(row) || store::search::ChangesDefinitions(row)) return true;
   if (&row == &store::ExecRow()) {
