@@ -37,6 +37,15 @@ bool IsUnanswered(const Status& status) {
          status.message().starts_with("DENIED ");
 }
 
+// For the reply to RAFT IDENTITY.
+bool IsOfOldRelease(const Status& reply) {
+  return reply.message().starts_with("ERR unknown subcommand");
+}
+
+Status OldRelease() {
+  return {StatusCode::kInvalid, "its release is too old for this tool: use its own kvorum-tool"};
+}
+
 }  // namespace
 
 Result<std::vector<ShardRow>> AskForShards(BlockingClient& client) {
@@ -85,8 +94,7 @@ Status ClusterClient::LearnIdentity(BlockingClient& client) {
   const auto reply = Demand(client, {"RAFT", "IDENTITY"});
   if (IsUnanswered(reply.status())) return reply.status();
   const std::string error = reply.status().message();
-  if (error.starts_with("ERR unknown subcommand"))
-    return {StatusCode::kInvalid, "its release is too old for this tool: use its own kvorum-tool"};
+  if (IsOfOldRelease(reply.status())) return OldRelease();
   if (kind_ == Kind::kUnknown)
     kind_ = error.starts_with("ERR unknown command") ? Kind::kUnchecked : Kind::kIdentified;
   if (!reply.ok() || reply.value().empty()) return Status::Ok();
@@ -173,6 +181,7 @@ Result<ClusterClient::Checked> ClusterClient::Enter(const Endpoint& endpoint,
     question.insert(question.end(), identities_.begin(), identities_.end());
     const auto answer = Demand(client, question);
     if (IsUnanswered(answer.status())) return WithAddress(endpoint.address, answer.status());
+    if (IsOfOldRelease(answer.status())) return WithAddress(endpoint.address, OldRelease());
     if (answer.ok() && !answer.value().empty()) checked.node_id = LeadingNumber(answer.value()[0]);
     if (checked.node_id == 0) return OtherServerAt(endpoint.address);
   }
