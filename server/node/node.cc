@@ -172,8 +172,6 @@ void Node::EndTurn(Now time) {
   if (parts_->pause.until() != Pause::kNever) parts_->relay.RecallPops();
   parts_->relay.Send();
   parts_->feature.Tell();
-  if (parts_->feature.WatchConversion(parts_->catch_up.AwaitsConversion()))
-    parts_->replies.Resume(Stall::kParked);
   parts_->blocked.EndExpired();
   parts_->catch_up.Look(parts_->leader.cut_off());
   if (ownership().KnowsRemoteNodes()) parts_->health.Probe();
@@ -226,6 +224,8 @@ void Node::RunPeriodicTasks() {
   parts_->risks.Tend();
   parts_->key_holds.Tend();
   parts_->feature.ShareHoldIfDue();
+  if (parts_->feature.WatchConversion(parts_->catch_up.AwaitsConversion()))
+    parts_->replies.Resume(Stall::kParked);
   parts_->backup_time.Tend();
   parts_->moved_hint.Look();
 }

@@ -106,7 +106,7 @@ void FileCluster::Configure(uint64_t id, Config& config) const {
   CommandLine line;
   const Status status = LoadConfig(arguments, {}, &config, &line);
   EXPECT_TRUE(status.ok()) << status.message();
-  config.users = ReadUsers(config, AllCommands(LocalFamilies())).value();
+  EXPECT_TRUE(LoadUsers(config, AllCommands(LocalFamilies())).ok());
 }
 
 void FileCluster::Launch(uint64_t id, const TestNode::Prepare& prepare) {

@@ -28,11 +28,11 @@ class FeatureTeller {
   [[nodiscard]] store::FeatureLevel Can() const;
   // Once a turn.
   void Tell();
-  // Once a turn. `awaits_conversion`: see CatchUp. True: the shard is stuck from now on.
+  // Call it often. `awaits_conversion`: see CatchUp. True: the shard is stuck from now on.
   bool WatchConversion(bool awaits_conversion);
   // The shard stays below the minimum.
   [[nodiscard]] bool is_stuck() const { return is_stuck_ && !around_.machine().meets_minimum(); }
-  // What an operator must do then, or "".
+  // The step that an operator must take then, or "".
   [[nodiscard]] std::string ConversionObstacle() const;
   [[nodiscard]] Micros NextTelling() const;  // the greatest Micros: none
 
