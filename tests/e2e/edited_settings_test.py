@@ -107,7 +107,7 @@ class EditedSettings(unittest.TestCase):
         self.assertIn(b"exporter", node.ask("ACL", "USERS"))
         node.ask("ACL", "SETUSER", "u", "+@JSON", "~+@json", "(+@bloom +get -@search", "-@timeseries)")
         self.assertRegex(node.ask("ACL", "LIST")[-1],
-                         rb"~\+@json .*-@all \+@json \(.*-@all \+@bloom \+get -@search\)$")
+                         rb"~\+@json .*-@all \+@json \(.*-@all \+@bloom \+get -@search -@timeseries\)$")
         self.assertIn(b"availability_zone:eu-1a\r\n", node.ask("INFO", "server"))
         self.assertEqual(node.ask("HELLO", 2)[-2:], [b"availability_zone", b"eu-1a"])
         self.assertEqual(node.ask("CONFIG", "SET", "client-query-buffer-limit", "64mb"), "OK")
