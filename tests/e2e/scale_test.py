@@ -184,6 +184,7 @@ class Scale(unittest.TestCase):
                                  text=True, preexec_fn=die_with_parent)
         self.addCleanup(drain.kill)
         wait_until(lambda: cluster.info(cluster.leader_of(3))["slot_migration_jobs"], "the first migration")
+        drain.send_signal(signal.SIGSTOP)
         # The plan has passed its check. Now clients fill the target of the second migration.
         plan = iter(drain.stdout.readline, "")
         second = [re.search(r"to (\w+)$", line)[1] for line in itertools.islice(
@@ -194,6 +195,7 @@ class Scale(unittest.TestCase):
         cluster.ask(target, "SET", tag, "x" * 10_000_000)
         used = int(re.search(rb"used_memory:(\d+)", cluster.ask(target, "INFO", "memory"))[1])
         cluster.ask(1, "CONFIG", "SET", "maxmemory", used + 500_000)
+        drain.send_signal(signal.SIGCONT)
         self.assertIn("would need", drain.stdout.read())
         self.assertEqual(drain.wait(), 1)
         self.assertEqual(cluster.values(1), {b"x" * 20_000})
