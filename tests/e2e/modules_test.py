@@ -180,7 +180,7 @@ class Upgrade(ModulesTest):
             cluster.ask(number, "RAFT", "UPGRADE", 1, "HOLD", COMMITS[NEWEST])
             cluster.terminate(number)
             cluster.start(number)
-            wait_until(lambda number=number: b"are off" in cluster.info(number)["upgrade_needed"], "the reason")
+            wait_until(lambda number=number: "are off" in cluster.info(number)["upgrade_needed"], "the reason")
         for number in cluster.nodes:
             self.assertEqual(cluster.ask(number, "CONFIG", "SET", "builtin-modules", "yes"), "OK")
         self.assertEqual(self.connect(cluster, 1).pipeline([("JSON.SET", key, "$", 1) for key in "ab"]), ["OK"] * 2)
