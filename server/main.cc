@@ -36,6 +36,4 @@ __attribute__((no_sanitize("address", "thread", "undefined"))) void UnmapFreedMe
 
 }  // namespace
 
-int main(int argc, char** argv) {
-  return kvorum::server::RunServer(argc, argv);
-}
+int main(int argc, char** argv) { return kvorum::server::RunServer(argc, argv); }

@@ -95,8 +95,8 @@ class FillingShard {
     const std::string key = "big" + std::to_string(++keys_);
     const std::string size = std::to_string(size_);
     if (!sends_values_) return "SETRANGE " + key + " " + size + " x";
-    return "*3\r\n$6\r\nAPPEND\r\n$" + std::to_string(key.size()) + "\r\n" + key + "\r\n$" +
-           size + "\r\n" + std::string(size_, 'x');
+    return "*3\r\n$6\r\nAPPEND\r\n$" + std::to_string(key.size()) + "\r\n" + key + "\r\n$" + size +
+           "\r\n" + std::string(size_, 'x');
   }
   [[nodiscard]] uint64_t FullLogBytes() const { return sends_values_ ? kLogCacheBytes : 0; }
   [[nodiscard]] std::string Sizes() const {
