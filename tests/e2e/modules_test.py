@@ -156,7 +156,7 @@ class Upgrade(ModulesTest):
                 cluster.terminate(1)
                 cluster.runs[1] = (SERVER, ())
                 cluster.start(1)
-                wait_until(lambda: "JSON and search are off" in tool(new_tool, "status"), "the reason")
+                wait_until(lambda path=new_tool: "JSON and search are off" in tool(path, "status"), "the reason")
                 client = self.enterContext(cluster.client(1, proxy=True))
                 if size == 1:
                     self.refused("^CLUSTERDOWN .*CONFIG SET builtin-modules yes", client, "GET", "k")
