@@ -152,11 +152,13 @@ class SearchFanOut::Query {
 
 class SearchFanOut::CursorLookup {
  public:
-  CursorLookup(SearchFanOut& owner, const Session& client, const OwnedRequest& request)
-      : askers_(owner.AskShards(client, request, /*also_empty_ones=*/true)) {}
+  CursorLookup(SearchFanOut& owner, const Session& client, OwnedRequest request)
+      : owner_(owner), client_(client), request_(std::move(request)) {
+    Send();
+  }
 
   // A shard that is down delays only the cursors that no other one has.
-  Wait::Answer Advance(resp::Reply& reply) const {
+  Wait::Answer Advance(resp::Reply& reply) {
     std::string_view error = store::search::kErrNoCursor;
     bool is_open = false;
     for (const auto& [shard, asker] : askers_) {
@@ -170,10 +172,21 @@ class SearchFanOut::CursorLookup {
         error = one.Text();
       }
     }
-    return is_open ? Wait::Answer::kNotYet : ReplyWithError(reply, error);
+    if (is_open) return Wait::Answer::kNotYet;
+    // A founder of the first split belongs to its new shard before it has a record of the old one.
+    const auto was_asked = [this](const auto& record) { return askers_.contains(record.first); };
+    if (std::ranges::all_of(owner_.groups_.records(), was_asked))
+      return ReplyWithError(reply, error);
+    Send();
+    return Wait::Answer::kNotYet;
   }
 
  private:
+  void Send() { askers_ = owner_.AskShards(client_, request_, /*also_empty_ones=*/true); }
+
+  SearchFanOut& owner_;
+  const Session& client_;
+  OwnedRequest request_;
   Askers askers_;
 };
 
@@ -292,7 +305,7 @@ Verdict SearchFanOut::Run(Session& session, const Request& request, const store:
   OwnedRequest owned = Own(request);
   const Spread spread = store::search::SpreadOf(row, request.argv);
   if (spread == Spread::kCursor) {
-    await_read(std::make_shared<CursorLookup>(*this, session, owned));
+    await_read(std::make_shared<CursorLookup>(*this, session, std::move(owned)));
   } else if (spread == Spread::kQuery) {
     owned.form = store::search::PartFormOf(row);
     await_read(std::make_shared<Query>(*this, session, std::move(owned)));
