@@ -54,7 +54,8 @@ which overrides the file. Sizes accept kb, mb and gb.
 std::string Usage() {
   std::ostringstream out;
   out << ShortUsage() << "CONFIG SET can change those marked (*).\n";
-  const Config defaults;
+  Config defaults;
+  defaults.settings[static_cast<size_t>(store::Setting::kBuiltinModules)] = 1;  // as in any shard
   std::string_view topic;
   for (const Directive& directive : Directives()) {
     if (directive.fate != Fate::kTaken) continue;
