@@ -218,7 +218,7 @@ class ModulesOff(unittest.TestCase):
 def has_replayed(cluster):
     with cluster.client(1) as client:
         info = fields_of(client("RAFT", "INFO"))
-    return info["role"] == b"leader" and info["applied_index"] == info["last_index"]
+    return info["role"] == "leader" and info["applied_index"] == info["last_index"]
 
 
 class Replays(unittest.TestCase):
