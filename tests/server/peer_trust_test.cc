@@ -15,8 +15,8 @@ namespace {
 
 using Secrets = std::vector<std::string>;
 
-const std::string kOld = "the old secret of this cluster";
-const std::string kNew = "the new secret of this cluster";
+constexpr const char* kOld = "the old secret of this cluster";
+constexpr const char* kNew = "the new secret of this cluster";
 
 Secrets For(const Config& config, const char* address) {
   return SecretsFor(config, boost::asio::ip::make_address(address));
