@@ -196,7 +196,7 @@ void StatusPage::Publish(const Diagnosis& diagnosis) {
       .Text("slot_migration", MigrationStatusOf(node_).text)
       .Text("import", node_.machine().import().Description())
       .Text("retired", node_.neighbours().Retired())
-      .Number("started_us", node_.stats().started_at())
+      .Number("started_us", node_.started_at())
       .Number("now_us", node_.now().boot_us)
       .Number("clients", node_.stats().count().connections.Get())
       .Number("maxclients", node_.config().maxclients)

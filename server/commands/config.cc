@@ -40,20 +40,16 @@ store::Settings ExpectedSettings(const Node& node) {
 
 constexpr Micros kElectionUs = 1'000'000;
 
-bool IsYoung(const Node& node, Micros age) {
-  return node.now().boot_us - node.stats().started_at() < age;
-}
-
 // After a start, the log may still bring settings.
 bool MayLearnSettingsSoon(const Node& node) {
   const bool has_leader = node.member().core().leader() != NodeId();
   const Micros patience = Micros{node.config().election_park_timeout_ms} * 1000;
-  return !node.caught_up() && IsYoung(node, has_leader ? patience : kElectionUs);
+  return !node.caught_up() && node.UptimeUs() < (has_leader ? patience : kElectionUs);
 }
 
 void Get(LocalCall& call) {
   if (!SeesItsWrites(call) || WaitsIf(call, call.node.file_edits().MayApplySoon())) return;
-  const bool is_settled = call.node.caught_up() && !IsYoung(call.node, kElectionUs);
+  const bool is_settled = call.node.caught_up() && call.node.UptimeUs() >= kElectionUs;
   const store::Settings settings =
       is_settled ? call.node.machine().settings() : ExpectedSettings(call.node);
   std::vector<std::pair<std::string, std::string>> found;

@@ -77,9 +77,7 @@ struct Scene {
       return main;
     return tls ? config.tls_proxy_port : config.proxy_port;
   }
-  [[nodiscard]] int64_t uptime_s() const {
-    return (node.now().boot_us - node.stats().started_at()) / 1'000'000;
-  }
+  [[nodiscard]] int64_t uptime_s() const { return node.UptimeUs() / 1'000'000; }
 };
 
 // Two digits behind the point, whatever the locale.
@@ -588,7 +586,7 @@ bool Wanted(const Section& section, std::span<const std::string_view> names) {
 
 int64_t LastSaveTime(const Node& node) {
   const Micros saved = node.member().SavedAt();
-  const Micros at = saved == 0 ? node.stats().started_at() : saved;
+  const Micros at = saved == 0 ? node.started_at() : saved;
   // Rounded once, so that the result does not alternate between two seconds.
   return (node.now().wall_ms - (node.now().boot_us - at) / 1000) / 1000;
 }

@@ -53,7 +53,7 @@ store::CommandIndex AllCommands(CommandFamilies local) {
 Node::Node(Config& config, raft::Restart restart, store::Machine& machine,
            disk::SnapshotStore& snapshots, const NodeSeams& seams, uint64_t start, uint64_t seed,
            Now now, StartupResult result)
-    : Surroundings(config, machine, member_, seams, std::move(result)),
+    : Surroundings(config, machine, member_, seams, std::move(result), now.boot_us),
       snapshots_(snapshots),
       background_(seams.background),
       undo_(seams.undo),

@@ -7,6 +7,7 @@ STARTS_FIRST and STARTS_SEEDS in the environment choose the seeds. Each seed sta
 import contextlib
 import os
 import sys
+import time
 import unittest
 from pathlib import Path
 from random import Random
@@ -112,6 +113,18 @@ class FirstRequests(unittest.TestCase):
     def test_two_shards(self) -> None:
         for seed in range(FIRST, FIRST + SEEDS):
             self.compare(2, seed)
+
+    def test_a_change_for_all_shards_waits_for_one_that_forms_later(self) -> None:
+        with Groups(SERVER, first=2, options=OPTIONS, start=False) as cluster:
+            for node in (1, 4, 5, 6):
+                cluster.start(node)
+            wait_until(lambda: cluster.has_started(4), "the second shard")
+            with RawClient(cluster.nodes[4].proxy_port, timeout=TIMEOUT_S) as client:
+                change = [step("ACL", "SETUSER", "app", "on")]
+                send(client, change)
+                time.sleep(2)  # twice as long as an older node waits for a shard that is down
+                cluster.start_all()
+                self.assertEqual(replies_to(client, change), [b"+OK\r\n"])
 
 
 if __name__ == "__main__":

@@ -22,12 +22,13 @@ class Surroundings {
  public:
   // All of these must outlive this object. `member` may be constructed later.
   Surroundings(Config& config, store::Machine& machine, replica::Member& member,
-               const NodeSeams& seams, StartupResult startup)
+               const NodeSeams& seams, StartupResult startup, Micros started_at)
       : config_(config),
         machine_(machine),
         member_(member),
         seams_(seams),
-        startup_(std::move(startup)) {}
+        startup_(std::move(startup)),
+        started_at_(started_at) {}
   Surroundings(const Surroundings&) = delete;
   Surroundings& operator=(const Surroundings&) = delete;
 
@@ -45,6 +46,8 @@ class Surroundings {
     return seams_.acquaintances == nullptr ? 0 : seams_.acquaintances->KnownAs(id);
   }
   [[nodiscard]] Now now() const { return member_.now(); }
+  [[nodiscard]] Micros started_at() const { return started_at_; }
+  [[nodiscard]] Micros UptimeUs() const { return now().boot_us - started_at_; }
   // Microseconds since 1970, for TIME. Between two milliseconds of the wall clock, the boot clock
   // counts.
   [[nodiscard]] int64_t WallMicros() {
@@ -78,6 +81,7 @@ class Surroundings {
   replica::Member& member_;
   NodeSeams seams_;
   StartupResult startup_;
+  Micros started_at_;
   EventLog events_;
   Micros boot_to_wall_ = 0;
 };

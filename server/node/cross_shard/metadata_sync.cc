@@ -54,10 +54,12 @@ bool MetadataSync::Advance() {
   }
   const Micros waited = around_.now().boot_us - began_at_;
   const Micros patience = Micros{around_.config().election_park_timeout_ms} * 1000;
+  // The other shards may be starting together with this node.
+  const bool is_starting = around_.UptimeUs() < patience;
   const auto is_settled = [&](const auto& asker) {
-    const bool is_up = groups_.IsUp(groups_.all_records().at(asker.first));
+    const bool may_answer = is_starting || groups_.IsUp(groups_.all_records().at(asker.first));
     return !asker.second->output.empty() ||
-           waited >= std::max(is_up ? patience : 0, kWaitForDownShardUs);
+           waited >= std::max(may_answer ? patience : 0, kWaitForDownShardUs);
   };
   if (std::ranges::all_of(askers_, is_settled)) Merge();
   return false;

@@ -25,7 +25,8 @@ class MetadataSync {
   MetadataSync(Surroundings& around, const ShardMapCache& groups, InnerClients& inner,
                const std::set<Branch>& shards, uint64_t agreed);
 
-  // Call it once a turn, until it returns true. It waits a second for a shard that is down.
+  // Call it once a turn, until it returns true. It waits a second for a shard that is down, and
+  // longer while this node is younger than election-park-timeout.
   bool Advance();
   // The reply of this shard, if it has not committed the changes.
   [[nodiscard]] const std::string& failure() const { return failure_; }

@@ -115,11 +115,11 @@ const store::CommandRow* Dispatcher::RowOf(const Session& session, const Request
 bool Dispatcher::AwaitsSettings(const Session& session, const store::CommandRow& row) const {
   // Scripts see only the shard's list, which a new cluster takes from its leader's configuration.
   constexpr store::Setting kList = store::Setting::kDisabledCommands;
-  const bool awaits_list = row.script != store::ScriptBy::kNone &&
-                           around_.config().settings[static_cast<size_t>(kList)] &&
-                           !around_.machine().settings().IsSet(kList) &&
-                           around_.now().boot_us - stats_.started_at() <
-                               Micros{around_.config().election_park_timeout_ms} * 1000;
+  const bool awaits_list =
+      row.script != store::ScriptBy::kNone &&
+      around_.config().settings[static_cast<size_t>(kList)] &&
+      !around_.machine().settings().IsSet(kList) &&
+      around_.UptimeUs() < Micros{around_.config().election_park_timeout_ms} * 1000;
   return (awaits_list || (row.route == store::Route::kWrite && file_edits_.MayApplySoon())) &&
          IsOwnClient(session.source) && session.blocked == nullptr &&
          around_.member().core().leader() != NodeId();

@@ -148,7 +148,7 @@ class Statistics {
 
   // `around` is borrowed.
   Statistics(const Surroundings& around, Micros now)
-      : around_(around), started_at_(now), rates_(now), profiler_(around) {}
+      : around_(around), rates_(now), profiler_(around) {}
   // Call it before anything is counted: the exporter reads the list from its own thread.
   void AddCommand(const store::CommandRow& row);
 
@@ -202,7 +202,6 @@ class Statistics {
     return errors_;
   }
   [[nodiscard]] Rates::PerSecond PerSecond() const;
-  [[nodiscard]] Micros started_at() const { return started_at_; }
   [[nodiscard]] size_t memory_peak() const { return memory_peak_; }
   [[nodiscard]] Profiler& profiler() { return profiler_; }
   [[nodiscard]] const Profiler& profiler() const { return profiler_; }
@@ -227,7 +226,6 @@ class Statistics {
   }
 
   const Surroundings& around_;
-  Micros started_at_;
   NodeCounters count_;
   absl::flat_hash_map<const store::CommandRow*, std::unique_ptr<CommandStats>> commands_;
   const store::CommandRow* last_row_ = nullptr;
