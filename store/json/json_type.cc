@@ -30,7 +30,7 @@ bool LoadDocument(RdbType /*type*/, RdbReader& in, Document& document) {
   if (!TakeModuleField(in, ModuleField::kEnd)) return false;
   std::string value;
   Scratch scratch(in.most_scratch());
-  const bool is_valid = is_text ? Parse(bytes, value, nullptr, scratch).empty()
+  const bool is_valid = is_text ? Parse(bytes, value, nullptr, scratch).has_value()
                                 : ParseCbor(bytes, in.expansion_left(), value, scratch);
   if (scratch.has_failed()) return in.Expand(in.expansion_left() + 1);
   if (!in.Expand(value.size()) || !is_valid) return false;
@@ -91,10 +91,9 @@ bool ValuesAgree(Node a, Node b) {
 
 bool DocumentsAgree(const ShownValue& a, const ShownValue& b) {
   std::string values[2];
-  return a == b ||
-         (a.content.size() == 1 && b.content.size() == 1 &&
-          Parse(a.content[0], values[0]).empty() && Parse(b.content[0], values[1]).empty() &&
-          ValuesAgree(Node(values[0].data()), Node(values[1].data())));
+  return a == b || (a.content.size() == 1 && b.content.size() == 1 &&
+                    Parse(a.content[0], values[0]) && Parse(b.content[0], values[1]) &&
+                    ValuesAgree(Node(values[0].data()), Node(values[1].data())));
 }
 
 }  // namespace

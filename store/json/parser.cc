@@ -21,12 +21,12 @@ class TextParser {
         most_bytes_(scratch.most_packed_bytes()),
         movable_bytes_(kMovesPerByte * text.size() + kAlwaysMovableBytes) {}
 
-  std::string Run(Extent* extent) {
+  Parsed<> Run(Extent* extent) {
     const size_t begin = out_.size();
     TakeValue(0);
     if (!in_.rest().empty()) in_.Fail("expected the end of the text");
     if (in_.ok() && !scratch_.TakeValue(out_, begin)) in_.Fail(kNoMemory);
-    if (!in_.ok()) return "ERR invalid JSON " + in_.Fault();
+    if (!in_.ok()) return std::unexpected("ERR invalid JSON " + in_.Fault());
     if (extent != nullptr) *extent = has_dropped_ ? ExtentOf(Node(out_.data() + begin)) : extent_;
     return {};
   }
@@ -132,14 +132,15 @@ class TextParser {
 
 }  // namespace
 
-std::string Parse(std::string_view text, std::string& out, Extent* extent) {
+Parsed<> Parse(std::string_view text, std::string& out, Extent* extent) {
   Scratch unlimited;
   return Parse(text, out, extent, unlimited);
 }
 
-std::string Parse(std::string_view text, std::string& out, Extent* extent, Scratch& scratch) {
+Parsed<> Parse(std::string_view text, std::string& out, Extent* extent, Scratch& scratch) {
   // This also keeps the lengths of containers within 32 bits.
-  if (text.size() > kMaxTextBytes) return "ERR a JSON document can have 512 MiB of text";
+  if (text.size() > kMaxTextBytes)
+    return std::unexpected("ERR a JSON document can have 512 MiB of text");
   if (out.empty()) out.reserve(text.size() + 4 * kContainerHeaderBytes);
   return TextParser(text, out, scratch).Run(extent);
 }

@@ -23,13 +23,15 @@ class PathParser {
  public:
   explicit PathParser(std::string_view text) : in_(text) {}
 
-  std::string Run(Path& path) {
+  Parsed<Path> Run(bool is_legacy) {
+    Path path{.query = {}, .is_legacy = is_legacy};
     steps_ = in_.rest().size();
     in_.Skip(1);
     TakeSegments(path.query);
     path.steps_to_parse = steps_;
     if (!in_.rest().empty()) in_.Fail("expected a dot, a bracket or the end of the path");
-    return in_.ok() ? "" : "ERR invalid JSONPath " + in_.Fault();
+    if (!in_.ok()) return std::unexpected("ERR invalid JSONPath " + in_.Fault());
+    return path;
   }
 
  private:
@@ -256,12 +258,11 @@ std::string WithRoot(std::string_view text) {
   return (text.starts_with('.') ? "$" : "$.") + std::string(text);
 }
 
-std::string ParsePath(std::string_view text, Path& path) {
-  if (text.size() > kMaxPathBytes) return "ERR a JSONPath can have 64 KiB";
-  path.is_legacy = IsLegacy(text);
-  if (text == "$" || text == ".") return {};
-  if (!path.is_legacy) return PathParser(text).Run(path);
-  return PathParser(WithRoot(text)).Run(path);
+Parsed<Path> ParsePath(std::string_view text) {
+  if (text.size() > kMaxPathBytes) return std::unexpected("ERR a JSONPath can have 64 KiB");
+  const bool is_legacy = IsLegacy(text);
+  if (text == "$" || text == ".") return Path{.query = {}, .is_legacy = is_legacy};
+  return is_legacy ? PathParser(WithRoot(text)).Run(true) : PathParser(text).Run(false);
 }
 
 }  // namespace kvorum::store::json

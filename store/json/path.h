@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "store/json/parsed.h"
 #include "store/json/pattern.h"
 
 namespace kvorum::store::json {
@@ -82,8 +83,8 @@ struct Path {
   [[nodiscard]] bool is_root() const { return query.segments.empty(); }
 };
 
-// Returns the error reply, or "".
-[[nodiscard]] std::string ParsePath(std::string_view text, Path& path);
+// An error is the whole reply.
+[[nodiscard]] Parsed<Path> ParsePath(std::string_view text);
 [[nodiscard]] bool IsLegacy(std::string_view text);
 // A legacy path with its `$`, as errors show it.
 [[nodiscard]] std::string WithRoot(std::string_view text);

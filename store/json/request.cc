@@ -21,9 +21,10 @@ Request::~Request() { call_.Charge(price::Walks(4 * evaluator_.steps() + parsed_
 bool Request::TakePath(std::string_view text, Path& path) {
   if (call_.imports() && text.find('\\') != std::string_view::npos)
     return RefuseImport(call_, "it may read escapes in a path differently"), false;
-  const std::string error = ParsePath(text, path);
-  if (!error.empty()) call_.reply.Error(error);
-  return error.empty() && Step(path.steps_to_parse);
+  Parsed<Path> parsed = ParsePath(text);
+  if (!parsed) return call_.reply.Error(parsed.error()), false;
+  path = *std::move(parsed);
+  return Step(path.steps_to_parse);
 }
 
 bool Request::TakeValue(std::string_view text, std::string& values, Extent* extent) {
@@ -31,10 +32,10 @@ bool Request::TakeValue(std::string_view text, std::string& values, Extent* exte
   if (values.empty())
     scratch_ =
         call_.feature_level() >= kJsonScratchLevel ? Scratch(call_.most_scratch()) : Scratch();
-  const std::string error = Parse(text, values, extent, scratch_);
+  const Parsed<> parsed = Parse(text, values, extent, scratch_);
   if (scratch_.has_failed()) return call_.ReserveScratch(kNoLimit);
-  if (!error.empty()) call_.reply.Error(error);
-  return error.empty();
+  if (!parsed) call_.reply.Error(parsed.error());
+  return parsed.has_value();
 }
 
 bool Request::TakeInteger(std::string_view text, int64_t& number) {

@@ -138,14 +138,14 @@ size_t GrowthByMatches(const Call& call) {
         text.find("..") == std::string_view::npos)
       continue;
     const auto* const document = call.FindAs<Document>(call.Arg(key));
-    Path path;
     if (document == nullptr) continue;
-    if (!ParsePath(text, path).empty() || !evaluator.Step(path.steps_to_parse)) return 0;
+    const Parsed<Path> path = ParsePath(text);
+    if (!path || !evaluator.Step(path->steps_to_parse)) return 0;
     size_t bytes = 0;
     for (const std::string_view value :
          call.argv.subspan(key + 2, has_many ? 1 : std::dynamic_extent))
       bytes += value.size() + sizeof(uint64_t);
-    growth += bytes * evaluator.Find(path.query.segments, document->root()).size();
+    growth += bytes * evaluator.Find(path->query.segments, document->root()).size();
   }
   return growth;
 }

@@ -88,8 +88,7 @@ std::string UserOf(const Call& call) { return call.user() == nullptr ? "" : call
 
 class AggregateJob final : public Job, private Collector {
  public:
-  std::string Prepare(Argv argv, const std::shared_ptr<const Schema>& schema,
-                      Slice& slice) override {
+  Parsed<> Prepare(Argv argv, const std::shared_ptr<const Schema>& schema, Slice& slice) override {
     schema_ = schema;
     Arguments in(argv.subspan(3));
     QueryOptions options;
@@ -103,11 +102,11 @@ class AggregateJob final : public Job, private Collector {
       if (steps.size() > kMaxStages)
         in.Fail("an aggregation has at most " + std::to_string(kMaxStages) + " steps");
     }
-    if (in.ok()) in.Fail(ReserveAndParse(argv, *schema, options, query_, slice));
-    if (in.ok() && slice.error.empty())
-      in.Fail(pipeline_.Compile(steps, *schema, query_, options.parameters, adds_scores_));
+    if (!in.ok()) return std::unexpected(in.error());
     as_arrays_ = options.dialect >= 3;
-    return in.error();
+    Parsed<> parsed = ReserveAndParse(argv, *schema, options, query_, slice);
+    if (!parsed || !slice.error.empty()) return parsed;
+    return pipeline_.Compile(steps, *schema, query_, options.parameters, adds_scores_);
   }
 
   [[nodiscard]] bool needs_exact_counts() const override {

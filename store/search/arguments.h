@@ -12,6 +12,7 @@
 
 #include "resp/format.h"
 #include "store/command/command.h"
+#include "store/json/parsed.h"
 
 namespace kvorum::store::search {
 

@@ -19,15 +19,16 @@ namespace {
 
 using Definition = IndexDefinitions::ByName::value_type;
 
-bool Refuse(resp::Reply& reply, const std::string& error) {
-  if (!error.empty()) reply.Error("ERR " + error);
-  return !error.empty();
+// True: the error was written.
+bool Refuse(resp::Reply& reply, const Parsed<Schema>& schema) {
+  if (!schema) reply.Error("ERR " + schema.error());
+  return !schema;
 }
 
 bool RefusesName(Call& call, std::string_view name) {
-  const bool is_valid = !name.empty() && name.size() <= kMaxNameBytes;
-  return Refuse(call.reply,
-                is_valid ? "" : "a name has 1 to " + std::to_string(kMaxNameBytes) + " bytes");
+  if (!name.empty() && name.size() <= kMaxNameBytes) return false;
+  call.reply.Error("ERR a name has 1 to " + std::to_string(kMaxNameBytes) + " bytes");
+  return true;
 }
 
 // Null: the error was written. An invalid definition has the empty prefix, so that it can be
@@ -39,7 +40,8 @@ const Definition* FindToChange(Call& call, std::string_view name, Schema& schema
     call.reply.Error(kErrNoIndexToChange);
     return nullptr;
   }
-  if (!ParseSchema(*definition->second, schema).empty()) schema = {.prefixes = {""}};
+  Parsed<Schema> parsed = ParseSchema(*definition->second);
+  schema = parsed ? *std::move(parsed) : Schema{.prefixes = {""}};
   return MayUsePrefixes(call, schema.prefixes, /*writes=*/true) ? definition : nullptr;
 }
 
@@ -56,16 +58,14 @@ bool ReserveForDefinitions(Call& call) {
 }
 
 bool CheckCreate(Argv argv, FeatureLevel /*level*/, resp::Reply& error) {
-  Schema schema;
-  return !Refuse(error, ParseSchema(argv.subspan(2), schema));
+  return !Refuse(error, ParseSchema(argv.subspan(2)));
 }
 
 void FtCreate(Call& call) {
   if (!IsInDatabaseZero(call) || RefusesName(call, call.Arg(1))) return;
-  Schema schema;
   const Argv words = call.argv.subspan(2);
-  if (Refuse(call.reply, ParseSchema(words, schema)) ||
-      !MayUsePrefixes(call, schema.prefixes, /*writes=*/true))
+  const Parsed<Schema> schema = ParseSchema(words);
+  if (Refuse(call.reply, schema) || !MayUsePrefixes(call, schema->prefixes, /*writes=*/true))
     return;
   const IndexDefinitions& definitions = call.keyspace().indexes();
   if (definitions.Find(call.Arg(1)) != nullptr) return call.reply.Error("Index already exists");
@@ -87,12 +87,11 @@ void FtAlter(Call& call) {
   std::vector<std::string_view> added{"ON", before.is_json ? "JSON" : "HASH", "SCHEMA"};
   for (auto* const list : {&words, &added})
     list->insert(list->end(), call.argv.begin() + 4, call.argv.end());
-  Schema alone;
-  Schema after;
-  if (Refuse(call.reply, ParseSchema(Argv(added), alone)) ||
-      Refuse(call.reply, ParseSchema(Argv(words), after)))
-    return;
-  if (after.fields.size() != before.fields.size() + alone.fields.size())
+  const Parsed<Schema> alone = ParseSchema(Argv(added));
+  if (Refuse(call.reply, alone)) return;
+  const Parsed<Schema> after = ParseSchema(Argv(words));
+  if (Refuse(call.reply, after)) return;
+  if (after->fields.size() != before.fields.size() + alone->fields.size())
     return call.reply.Error("ERR a field must not be named like an option");
   if (!ReserveForDefinitions(call)) return;
   call.WritableKeyspace().EditIndexes().Put(definition->first, {words.begin(), words.end()});

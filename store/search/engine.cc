@@ -76,8 +76,8 @@ void Engine::FollowDefinitions(Keyspace& keyspace) {
     LocalIndex& local = indexes_[name];
     if (local.words == nullptr) {
       local.words = words;
-      auto schema = std::make_shared<Schema>();
-      if (ParseSchema(*words, *schema).empty()) local.schema = std::move(schema);
+      if (Parsed<Schema> schema = ParseSchema(*words))
+        local.schema = std::make_shared<Schema>(*std::move(schema));
       Rebuild(local);
     }
     if (local.schema == nullptr) continue;

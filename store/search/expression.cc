@@ -171,12 +171,14 @@ Value ApplyBinary(Op op, const Value& left, const Value& right, Slice& slice) {
 
 }  // namespace
 
-std::string Expression::Parse(std::string_view text, const Parameters& parameters,
-                              ColumnFinder find, size_t& parts) {
+Parsed<Expression> Expression::Parse(std::string_view text, const Parameters& parameters,
+                                     ColumnFinder find, size_t& parts) {
   QueryText in(text, parameters);
-  ExpressionParser(in, find, steps_, parts).Parse(0);
+  Expression expression;
+  ExpressionParser(in, find, expression.steps_, parts).Parse(0);
   if (!Trimmed(in.rest()).empty()) in.FailHere();
-  return in.error();
+  if (!in.ok()) return std::unexpected(in.error());
+  return expression;
 }
 
 Value Expression::Evaluate(std::span<const Value> columns, Slice& slice) const {

@@ -57,9 +57,9 @@ class Expression {
   };
   using ColumnFinder = absl::FunctionRef<std::optional<size_t>(std::string_view name)>;
 
-  // Returns the error without a code, or "". `parts` counts those of all expressions of a request.
-  [[nodiscard]] std::string Parse(std::string_view text, const Parameters& parameters,
-                                  ColumnFinder find, size_t& parts);
+  // An error has no code. `parts` counts those of all expressions of a request.
+  [[nodiscard]] static Parsed<Expression> Parse(std::string_view text, const Parameters& parameters,
+                                                ColumnFinder find, size_t& parts);
   [[nodiscard]] Value Evaluate(std::span<const Value> columns, Slice& slice) const;
 
  private:

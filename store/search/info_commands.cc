@@ -218,13 +218,13 @@ void FtList(Call& call) {
 
 class TagValuesJob final : public Job {
  public:
-  std::string Prepare(Argv argv, const std::shared_ptr<const Schema>& schema,
-                      Slice& /*slice*/) override {
+  Parsed<> Prepare(Argv argv, const std::shared_ptr<const Schema>& schema,
+                   Slice& /*slice*/) override {
     const std::optional<FieldId> field = schema->Find(argv[2]);
-    field_ = field.value_or(0);
-    return field && schema->fields[field_].type == FieldType::kTag
-               ? ""
-               : Quoted(argv[2]) + " is no tag field";
+    if (!field || schema->fields[*field].type != FieldType::kTag)
+      return std::unexpected(Quoted(argv[2]) + " is no tag field");
+    field_ = *field;
+    return {};
   }
   [[nodiscard]] bool needs_exact_counts() const override { return true; }
   bool Advance(Index& index, Slice& /*slice*/) override {

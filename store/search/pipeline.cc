@@ -61,7 +61,7 @@ class Pipeline::Compiler {
         query_(query),
         parameters_(parameters) {}
 
-  std::string Compile(std::span<const PipelineStep> steps, bool adds_scores) {
+  Parsed<> Compile(std::span<const PipelineStep> steps, bool adds_scores) {
     for (const VectorClause& clause : query_.vectors) {
       if (!clause.name.empty()) ColumnOf(clause.name);
     }
@@ -74,7 +74,8 @@ class Pipeline::Compiler {
       AddStep(steps.front(), steps.subspan(1, used - 1));
       steps = steps.subspan(used);
     }
-    return error_;
+    if (!error_.empty()) return std::unexpected(error_);
+    return {};
   }
 
  private:
@@ -123,12 +124,13 @@ class Pipeline::Compiler {
         return AddLoads(step);
       case StepKind::kApply:
       case StepKind::kFilter: {
-        Expression expression;
-        Fail(expression.Parse(
+        Parsed<Expression> expression = Expression::Parse(
             step.text, parameters_, [this](std::string_view name) { return FindColumn(name); },
-            expression_parts_));
-        if (step.kind == StepKind::kFilter) return AddStage(MakeFilter(std::move(expression)));
-        return AddStage(MakeApply(std::move(expression), AddColumn(step.name.value_or(step.text))));
+            expression_parts_);
+        if (!expression) return Fail(expression.error());
+        if (step.kind == StepKind::kFilter) return AddStage(MakeFilter(*std::move(expression)));
+        return AddStage(
+            MakeApply(*std::move(expression), AddColumn(step.name.value_or(step.text))));
       }
       case StepKind::kGroup:
         return AddGroup(step, reducers);
@@ -211,8 +213,8 @@ class Pipeline::Compiler {
   std::string error_;
 };
 
-std::string Pipeline::Compile(std::span<const PipelineStep> steps, const Schema& schema,
-                              const Query& query, const Parameters& parameters, bool adds_scores) {
+Parsed<> Pipeline::Compile(std::span<const PipelineStep> steps, const Schema& schema,
+                           const Query& query, const Parameters& parameters, bool adds_scores) {
   return Compiler(*this, schema, query, parameters).Compile(steps, adds_scores);
 }
 

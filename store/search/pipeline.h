@@ -38,10 +38,10 @@ struct PipelineStep {
 
 class Pipeline {
  public:
-  // Returns the error without a code, or "".
-  [[nodiscard]] std::string Compile(std::span<const PipelineStep> steps, const Schema& schema,
-                                    const Query& query, const Parameters& parameters,
-                                    bool adds_scores);
+  // An error has no code.
+  [[nodiscard]] Parsed<> Compile(std::span<const PipelineStep> steps, const Schema& schema,
+                                 const Query& query, const Parameters& parameters,
+                                 bool adds_scores);
 
   [[nodiscard]] Tuple Load(Loader& loader, Slice& slice) const;
   [[nodiscard]] size_t loaded_columns() const { return loaded_columns_; }

@@ -18,8 +18,11 @@ Property FindProperty(std::string_view name, const Schema& schema, const Query& 
     property.kind = Property::Kind::kKey;
   } else {
     property.identifier = name;
-    if (schema.is_json && name.starts_with('$') && !json::ParsePath(name, property.path).empty())
-      error = "invalid JSON path " + Quoted(name);
+    if (schema.is_json && name.starts_with('$')) {
+      Parsed<json::Path> path = json::ParsePath(name);
+      if (!path) error = "invalid JSON path " + Quoted(name);
+      property.path = std::move(path).value_or(json::Path());
+    }
   }
   return property;
 }

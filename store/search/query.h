@@ -120,8 +120,8 @@ struct QueryOptions {
   std::vector<NumericFilter> filters;
 };
 
-// Returns the error without a code, or "".
-[[nodiscard]] std::string ParseQuery(std::string_view text, const Schema& schema,
-                                     const QueryOptions& options, Query& query);
+// An error has no code.
+[[nodiscard]] Parsed<Query> ParseQuery(std::string_view text, const Schema& schema,
+                                       const QueryOptions& options);
 
 }  // namespace kvorum::store::search

@@ -45,7 +45,8 @@ class QueryParser {
         options_(options),
         is_old_(options.dialect == 1) {}
 
-  std::string Parse(Condition& root) {
+  Parsed<Condition> Parse() {
+    Condition root;
     if (Trimmed(text_.rest()) == "*") {
       root.op = Condition::Op::kAll;
     } else if (!IsAtEnd() || !text_.rest().empty()) {
@@ -57,8 +58,8 @@ class QueryParser {
     Joined filtered(Condition::Op::kAnd);
     filtered.Add(std::move(root));
     for (const NumericFilter& filter : options_.filters) filtered.Add(clauses_.Filter(filter));
-    root = *filtered.Take();
-    return text_.error();
+    if (!text_.ok()) return std::unexpected(text_.error());
+    return *filtered.Take();
   }
 
  private:
@@ -173,15 +174,18 @@ class QueryParser {
 
 }  // namespace
 
-std::string ParseQuery(std::string_view text, const Schema& schema, const QueryOptions& options,
-                       Query& query) {
+Parsed<Query> ParseQuery(std::string_view text, const Schema& schema, const QueryOptions& options) {
   if (text.size() > kMaxQueryBytes)
-    return "a query has at most " + std::to_string(kMaxQueryBytes) + " bytes";
+    return std::unexpected("a query has at most " + std::to_string(kMaxQueryBytes) + " bytes");
+  Query query;
   if (options.keys) {
     query.keys.emplace();
     for (const std::string_view key : *options.keys) query.keys->emplace(key);
   }
-  return QueryParser(text, schema, options, query).Parse(query.root);
+  Parsed<Condition> root = QueryParser(text, schema, options, query).Parse();
+  if (!root) return std::unexpected(root.error());
+  query.root = *std::move(root);
+  return query;
 }
 
 }  // namespace kvorum::store::search

@@ -96,9 +96,8 @@ class Run final : public SlicedRead {
       serial_ = local.serial;
       job_ = make();
       job_->makes_part = form.makes_part;
-      if (const std::string error = job_->Prepare(form.request, local.schema, slice);
-          !error.empty())
-        slice.Fail("ERR " + error);
+      if (const Parsed<> prepared = job_->Prepare(form.request, local.schema, slice); !prepared)
+        slice.Fail("ERR " + prepared.error());
     }
     return slice.error.empty() ? &local : nullptr;
   }
@@ -127,8 +126,8 @@ void RunWithoutPause(Call& call, absl::FunctionRef<std::unique_ptr<Job>()> make)
 
 }  // namespace
 
-std::string Job::ReserveAndParse(Argv argv, const Schema& schema, const QueryOptions& options,
-                                 Query& query, Slice& slice) {
+Parsed<> Job::ReserveAndParse(Argv argv, const Schema& schema, const QueryOptions& options,
+                              Query& query, Slice& slice) {
   constexpr size_t kTermBytes = 400;
   constexpr size_t kKeyBytes = 64;
   request_bytes = std::min(WeightOf(argv[2]), kMaxQueryTerms * kTermBytes);
@@ -137,15 +136,17 @@ std::string Job::ReserveAndParse(Argv argv, const Schema& schema, const QueryOpt
   for (const auto& [name, value] : options.parameters) request_bytes -= WeightOf(value);
   for (const std::string_view key : options.keys.value_or(Argv()))
     request_bytes -= WeightOf(key) - key.size() - kKeyBytes;
-  if (!slice.HasRoomFor(request_bytes)) return "";
-  std::string error = ParseQuery(argv[2], schema, options, query);
+  if (!slice.HasRoomFor(request_bytes)) return {};
+  Parsed<Query> parsed = ParseQuery(argv[2], schema, options);
+  if (!parsed) return std::unexpected(parsed.error());
+  query = *std::move(parsed);
   // Each use of a parameter is a copy.
   for (const TermClause& clause : query.terms) {
     for (const TermPattern& pattern : clause.patterns) request_bytes += 2 * pattern.text.size();
   }
   for (const VectorClause& clause : query.vectors)
     request_bytes += clause.vector.size() * (sizeof(double) + sizeof(int16_t));
-  return error;
+  return {};
 }
 
 void RunJob(Call& call, absl::FunctionRef<std::unique_ptr<Job>()> make) {

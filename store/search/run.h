@@ -26,9 +26,9 @@ namespace kvorum::store::search {
 class Job {
  public:
   virtual ~Job() = default;
-  // Parses the request. Returns the error without a code, or "". The slice may fail instead.
-  virtual std::string Prepare(Argv argv, const std::shared_ptr<const Schema>& schema,
-                              Slice& slice) = 0;
+  // Parses the request. An error has no code. The slice may fail instead.
+  virtual Parsed<> Prepare(Argv argv, const std::shared_ptr<const Schema>& schema,
+                           Slice& slice) = 0;
   // Whether the next Advance needs an index without garbage.
   [[nodiscard]] virtual bool needs_exact_counts() const = 0;
   // The index is complete and current. True: the job has the present matches.
@@ -42,8 +42,8 @@ class Job {
   [[nodiscard]] virtual size_t bytes() const = 0;
 
   // Parses the request's query, if there is memory for all its parsed arguments. As Prepare.
-  std::string ReserveAndParse(Argv argv, const Schema& schema, const QueryOptions& options,
-                              Query& query, Slice& slice);
+  Parsed<> ReserveAndParse(Argv argv, const Schema& schema, const QueryOptions& options,
+                           Query& query, Slice& slice);
 
   bool makes_part = false;
   size_t timeout_ms = 0;     // 0: none

@@ -113,8 +113,11 @@ void ParseField(Arguments& in, Schema& schema) {
   // Strings of JSON documents are sorted as they are.
   field.sorts_raw |= field.is_sortable && (schema.is_json || field.is_case_sensitive ||
                                            field.type == FieldType::kNumeric);
-  if (schema.is_json && !json::ParsePath(field.identifier, field.path).empty())
-    in.Fail("invalid JSON path " + Quoted(field.identifier));
+  if (schema.is_json) {
+    Parsed<json::Path> path = json::ParsePath(field.identifier);
+    if (!path) in.Fail("invalid JSON path " + Quoted(field.identifier));
+    field.path = std::move(path).value_or(json::Path());
+  }
   if (schema.is_json && field.type == FieldType::kVector && !field.path.query.is_singular)
     in.Fail("the path of a vector must have at most one match: " + Quoted(field.identifier));
   if (schema.fields.size() == kMaxFields)
@@ -159,7 +162,7 @@ bool Schema::Covers(std::string_view key) const {
                              [key](const std::string& prefix) { return key.starts_with(prefix); });
 }
 
-std::string ParseSchema(Argv words, Schema& schema) {
+Parsed<Schema> ParseSchema(Argv words) {
   size_t bytes = 0;
   size_t weight = 0;
   for (const std::string_view word : words) {
@@ -167,12 +170,16 @@ std::string ParseSchema(Argv words, Schema& schema) {
     weight += WeightOf(word);
   }
   if (bytes > kMaxDefinitionBytes)
-    return "a definition has at most " + std::to_string(kMaxDefinitionBytes) + " bytes";
-  if (weight > kMaxDefinitionWeight) return "the definition has too many paths with filters";
+    return std::unexpected("a definition has at most " + std::to_string(kMaxDefinitionBytes) +
+                           " bytes");
+  if (weight > kMaxDefinitionWeight)
+    return std::unexpected("the definition has too many paths with filters");
+  Schema schema;
   Arguments in(words);
   while (in.HasMore() && !in.Take("SCHEMA")) ParseIndexOption(in, schema);
   if (!in.HasMore()) in.Fail("SCHEMA and at least one field are missing");
   while (in.HasMore()) ParseField(in, schema);
+  if (!in.ok()) return std::unexpected(in.error());
   if (schema.prefixes.empty()) schema.prefixes.emplace_back();
   if (schema.own_stop_words) {
     for (std::string word : *schema.own_stop_words) {
@@ -182,12 +189,12 @@ std::string ParseSchema(Argv words, Schema& schema) {
   } else {
     for (const std::string_view word : kDefaultStopWords) schema.stop_words.emplace(word);
   }
-  return in.error();
+  return schema;
 }
 
-std::string ParseSchema(std::span<const std::string> words, Schema& schema) {
+Parsed<Schema> ParseSchema(std::span<const std::string> words) {
   const std::vector<std::string_view> views(words.begin(), words.end());
-  return ParseSchema(Argv(views), schema);
+  return ParseSchema(Argv(views));
 }
 
 }  // namespace kvorum::store::search

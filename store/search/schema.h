@@ -77,8 +77,8 @@ struct Schema {
   [[nodiscard]] bool IsStopWord(const std::string& word) const { return stop_words.contains(word); }
 };
 
-// `words` are as in store/keyspace/index_definitions.h. Returns the error without a code, or "".
-[[nodiscard]] std::string ParseSchema(Argv words, Schema& schema);
-[[nodiscard]] std::string ParseSchema(std::span<const std::string> words, Schema& schema);
+// `words` are as in store/keyspace/index_definitions.h. An error has no code.
+[[nodiscard]] Parsed<Schema> ParseSchema(Argv words);
+[[nodiscard]] Parsed<Schema> ParseSchema(std::span<const std::string> words);
 
 }  // namespace kvorum::store::search

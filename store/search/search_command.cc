@@ -13,8 +13,7 @@ namespace {
 
 class SearchJob final : public Job {
  public:
-  std::string Prepare(Argv argv, const std::shared_ptr<const Schema>& schema,
-                      Slice& slice) override {
+  Parsed<> Prepare(Argv argv, const std::shared_ptr<const Schema>& schema, Slice& slice) override {
     schema_ = schema;
     Arguments in(argv.subspan(3));
     QueryOptions options;
@@ -23,9 +22,10 @@ class SearchJob final : public Job {
       if (!TakeQueryOption(in, *schema, options, *this)) TakeOption(in, options, named);
     }
     if (offset_ + limit_ > kMaxResults) in.Fail("LIMIT ends beyond " + std::to_string(kMaxResults));
-    if (in.ok()) in.Fail(ReserveAndParse(argv, *schema, options, query_, slice));
-    if (!in.ok() || !slice.error.empty()) return in.error();
+    if (!in.ok()) return std::unexpected(in.error());
     as_arrays_ = options.dialect >= 3;
+    Parsed<> parsed = ReserveAndParse(argv, *schema, options, query_, slice);
+    if (!parsed || !slice.error.empty()) return parsed;
     return FindProperties(named);
   }
 
@@ -132,13 +132,14 @@ class SearchJob final : public Job {
       returned_.push_back(std::move(property));
   }
 
-  std::string FindProperties(const Named& named) {
+  Parsed<> FindProperties(const Named& named) {
     std::string error;
     if (named.sort) {
       const std::string_view name = named.sort->substr(named.sort->starts_with('@') ? 1 : 0);
       order_ = {FindProperty(name, *schema_, query_, error), named.descends};
       if (order_->property.kind == Property::Kind::kOther)
-        return "SORTBY needs a field of the schema or a distance, not " + Quoted(name);
+        return std::unexpected("SORTBY needs a field of the schema or a distance, not " +
+                               Quoted(name));
     }
     returns_all_ = !named.returned;
     if (returns_all_) {
@@ -146,7 +147,7 @@ class SearchJob final : public Job {
         if (!clause.name.empty()) Return(FindProperty(clause.name, *schema_, query_, error));
       }
       if (order_) Return(order_->property);
-      return error;
+      return {};
     }
     Arguments in(*named.returned);
     shows_content_ &= in.HasMore();
@@ -157,7 +158,9 @@ class SearchJob final : public Job {
       if (returned_.size() > kMaxColumns)
         in.Fail("there are at most " + std::to_string(kMaxColumns) + " properties");
     }
-    return in.ok() ? error : in.error();
+    if (!error.empty()) in.Fail(error);
+    if (!in.ok()) return std::unexpected(in.error());
+    return {};
   }
 
   void BeginPage(size_t matches, size_t hits, resp::Reply& reply) const {

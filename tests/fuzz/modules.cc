@@ -89,11 +89,11 @@ class OneMachine final : private store::ReplySink {
 void ReadText(std::string_view text) {
   std::string value;
   store::json::Extent extent;
-  if (!store::json::Parse(text, value, &extent).empty()) return;
+  if (!store::json::Parse(text, value, &extent)) return;
   const store::json::Node root(value.data());
   const std::string printed = store::json::TextOf(root);
   std::string again;
-  KV_CHECK(store::json::IsValid(value, 128) && store::json::Parse(printed, again).empty() &&
+  KV_CHECK(store::json::IsValid(value, 128) && store::json::Parse(printed, again) &&
            again == value);
   const store::json::Extent walked = store::json::ExtentOf(root);
   KV_CHECK(walked.text_bytes == printed.size() && extent.text_bytes == printed.size());

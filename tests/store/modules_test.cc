@@ -81,7 +81,7 @@ TEST(Modules, AnOlderRuleForAllEventsCapturesTheirs) {
 TEST(JsonStrings, KeepAnEscapeAtAnyPlaceOfAWord) {
   const auto expect_same = [](const std::string& text) {
     std::string value;
-    ASSERT_EQ(json::Parse(text, value), "");
+    ASSERT_EQ(json::Parse(text, value).error_or(""), "");
     EXPECT_EQ(json::TextOf(json::Node(value.data())), text);
   };
   for (const std::string_view middle : {"", "é", "\\\"", "\\\\", "\\n", "\\u0001"}) {
@@ -121,7 +121,7 @@ TEST(JsonNumbers, PrintWithTheirShortestDigits) {
         std::to_chars(shortest, std::end(shortest), value, std::chars_format::scientific).ptr;
     ASSERT_EQ(digits(text), digits({shortest, end})) << text;
     std::string again;
-    ASSERT_EQ(json::Parse(text, again), "");
+    ASSERT_EQ(json::Parse(text, again).error_or(""), "");
     ASSERT_EQ(again, packed) << text;
   }
 }
