@@ -9,7 +9,8 @@
 
 namespace kvorum {
 
-// Writes file, line, expression and message to stderr and aborts. Any thread.
+// Writes file, line, expression, message and a stack trace to stderr, and aborts. Any thread, but
+// no signal handler.
 [[noreturn]] void CheckFailed(const char* file, int line, const char* expression,
                               std::string_view message);
 

@@ -35,6 +35,11 @@ TEST(ResultDeathTest, AValueThatIsNotThereEndsTheProcess) {
   EXPECT_DEATH((void)Result<int>{Status::Ok()}, "check failed");
 }
 
+TEST(CheckDeathTest, AFailureNamesItsCallers) {
+  const Result<int> bad(Status(StatusCode::kIo, "no"));
+  EXPECT_DEATH(static_cast<void>(bad.value()), "check failed.*AFailureNamesItsCallers.*TestBody");
+}
+
 TEST(Payload, CopiesShareTheBytes) {
   const Payload empty;
   EXPECT_EQ(empty.size(), 0U);
