@@ -145,8 +145,8 @@ std::string WarningOf(Node& node, const DivisionPlan& plan) {
   for (const NodeId id : plan.founders) {
     const bool ready = core.KeepsUp(id) && node.wire().IsConnected(id);
     if (!ready)
-      return "TRYAGAIN node " + std::to_string(id.value()) +
-             " does not keep up with the log yet: retry in a few seconds";
+      return "TRYAGAIN node " + std::to_string(id.value()) + " " + std::string(kDoesNotKeepUp) +
+             " with the log yet: retry in a few seconds";
   }
   return {};
 }

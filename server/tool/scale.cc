@@ -10,6 +10,7 @@
 
 #include "resp/format.h"
 #include "server/config/cluster_nodes.h"
+#include "server/config/error_prefixes.h"
 #include "server/config/shard_ids.h"
 #include "server/tool/commands.h"
 #include "server/tool/rebalance.h"
@@ -144,7 +145,7 @@ class Scaling {
     const auto reply = job_.TellLeader(parent, split);
     if (!reply.ok()) return reply.status();
     ReplyFields plan = FieldsOf(reply.value());
-    if (plan["verdict"].find("does not keep up") != std::string::npos)
+    if (plan["verdict"].contains(kDoesNotKeepUp))
       return NotYet("the seeds, because " + plan["verdict"].substr(0, plan["verdict"].find(':')));
     return is_forced_ || highest_ > 1 ? Status::Ok() : CheckRequests(parent, plan["would_break"]);
   }

@@ -5,6 +5,7 @@
 #include <iostream>
 
 #include "resp/format.h"
+#include "server/config/error_prefixes.h"
 #include "server/config/first_groups.h"
 #include "server/tool/address_files.h"
 #include "server/tool/commands.h"
@@ -133,8 +134,7 @@ class ShardSplit {
     const auto reply = Send(/*dry_run=*/true);
     if (!reply.ok()) return reply.status();
     ReplyFields plan = FieldsOf(reply.value());
-    if (plan["verdict"].find("does not keep up") != std::string::npos)
-      return NotYet("the learners to keep up");
+    if (plan["verdict"].contains(kDoesNotKeepUp)) return NotYet("the learners to keep up");
     const auto part = [&plan](const std::string& which) {
       if (plan[which + "_slots"].empty()) return std::string("no slots\n");
       return "slots " + plan[which + "_slots"] + ", " + plan[which + "_keys"] + " keys, " +
