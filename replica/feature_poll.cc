@@ -74,8 +74,7 @@ void FeaturePoll::ProposeIfDue(UnixMs log_time) {
   }
 }
 
-// NOLINTNEXTLINE(performance-unnecessary-value-param): the callers pass temporaries
-bool FeaturePoll::Propose(std::string envelope, store::FeatureLevel level) {
+bool FeaturePoll::Propose(std::string_view envelope, store::FeatureLevel level) {
   const raft::ProposeResult result = member_.core.Propose(Payload(envelope));
   const auto* const at = std::get_if<raft::Proposed>(&result);
   if (at == nullptr) return false;

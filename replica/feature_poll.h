@@ -11,7 +11,7 @@
 
 #include <map>
 #include <optional>
-#include <string>
+#include <string_view>
 
 #include "replica/context.h"
 #include "store/keyspace/feature.h"
@@ -44,7 +44,7 @@ class FeaturePoll {
   };
 
   [[nodiscard]] store::FeatureLevel Allowed() const;
-  bool Propose(std::string envelope, store::FeatureLevel level);
+  bool Propose(std::string_view envelope, store::FeatureLevel level);
 
   Context& member_;
   std::map<NodeId, Answer> told_;
