@@ -6,7 +6,7 @@ set(CMAKE_SYSROOT $ENV{KVORUM_SYSROOT})
 set(CMAKE_LIBRARY_ARCHITECTURE aarch64-linux-gnu)
 set(CMAKE_C_COMPILER $ENV{KVORUM_CROSS_GCC}/bin/aarch64-conda-linux-gnu-gcc)
 set(CMAKE_CXX_COMPILER $ENV{KVORUM_CROSS_GCC}/bin/aarch64-conda-linux-gnu-g++)
-# That compiler does not know Debian's folders for an architecture.
+# The cross compiler does not know Debian's folders for an architecture.
 set(libraries ${CMAKE_SYSROOT}/usr/lib/${CMAKE_LIBRARY_ARCHITECTURE})
 set(CMAKE_C_FLAGS_INIT "-B${libraries} -idirafter ${CMAKE_SYSROOT}/usr/include/${CMAKE_LIBRARY_ARCHITECTURE}")
 set(CMAKE_CXX_FLAGS_INIT ${CMAKE_C_FLAGS_INIT})

@@ -183,7 +183,7 @@ class Member {
   [[nodiscard]] bool Leads() const {
     return core_.IsReadyLeader() && !core_.IsTransferring() && KnowsTime();
   }
-  // It also serves reads and writes.
+  // This member leads, and also serves reads and writes.
   [[nodiscard]] bool Serves() const { return Leads() && machine_.meets_minimum(); }
   [[nodiscard]] const Lag& lag() const { return lag_; }
   // This member will apply the leader's next entry soon, and not from a snapshot.

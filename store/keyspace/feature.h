@@ -137,8 +137,8 @@ inline constexpr FeatureLevel kWantedSpaceLevel = 14;
 inline constexpr FeatureLevel kAllCategoriesLevel = 14;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
-// That of the previous release. Only the state machine knows lower levels, for the entries of old
-// logs (docs/decisions/0057-one-previous-release.md).
+// The level of the previous release. Only the state machine knows lower levels, for the entries of
+// old logs (docs/decisions/0057-one-previous-release.md).
 inline constexpr FeatureLevel kMinimumLevel = 13;
 inline constexpr size_t kMaxReleaseBytes = 32;
 

@@ -52,7 +52,7 @@ kvorum_e2e(search_samples_test search_shards_test search_test WITH ${SERVER})
 kvorum_e2e(mixed_startup_test rejoin_test released_data_test released_scripts_test WITH ${SERVER})
 set_tests_properties(cluster_jobs_test rejoin_test released_scripts_test sharded_upgrade_test upgrade_test
   PROPERTIES TIMEOUT 600)
-# It grows with each release.
+# This test grows with each release.
 set_tests_properties(released_data_test PROPERTIES TIMEOUT 1200)
 # unittest also says "Ran 0 tests" when setUpClass fails, so only "OK" marks a skip.
 set_tests_properties(upgrade_test PROPERTIES SKIP_REGULAR_EXPRESSION "Ran 0 tests in [0-9.]+s\n\nOK")

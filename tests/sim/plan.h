@@ -80,7 +80,7 @@ struct Fault {
 // (store/keyspace/feature.h); this one, held back by feature-level-max, so that it can be taken
 // back; or this one.
 enum class Release : uint8_t { kOld, kHeld, kNew };
-// What kOld can do, and to what kHeld is held.
+// The highest level of kOld, and the level at which kHeld is held.
 inline constexpr store::FeatureLevel kOldLevel = store::kMinimumLevel;
 
 struct Plan {
