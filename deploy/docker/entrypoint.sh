@@ -56,6 +56,18 @@ add_defaults_of_redis() {
   esac
 }
 
+# The images of Bitnami and Redis Stack take their password from these variables. Many files set one beside
+# --requirepass, which is fine.
+refuse_ignored_password() {
+  name=$(env | sed -nE -e 's/^((REDIS|VALKEY)_PASSWORD(_FILE)?)=.+/\1/p' \
+    -e 's/^(REDIS_(ARGS|EXTRA_FLAGS))=.*requirepass.*/\1/p' | head -n 1)
+  if [ -n "$name" ] && $as_user kvorum-server --check-config "$@" | grep -qx 'password: none'; then
+    echo "$name is set, but Kvorum does not read it and would need no password." \
+      "Set KVORUM_REQUIREPASS or KVORUM_REQUIREPASS_FILE, or remove $name." >&2
+    exit 1
+  fi
+}
+
 # Files for the Alpine images rely on the shell to become the server, which then gets SIGTERM. bash does that.
 first=${1:-}
 case "${first##*/} ${2:-} ${3:-}" in
@@ -96,4 +108,5 @@ case "${1:-}" in
   # A pipe can be read only once.
   *) [ ! -f "$1" ] || ! $as_user test -r "$1" || add_defaults_of_redis "$@" ;;
 esac
+[ ! -f "$1" ] || refuse_ignored_password "$@"
 exec $as_user kvorum-server ${check:+"$check"} "$@"

@@ -8,6 +8,7 @@
 
 #include "server/config/config_load.h"
 #include "server/config/service_dir.h"
+#include "server/config/user_files.h"
 
 namespace kvorum::server {
 
@@ -113,6 +114,8 @@ std::string Report(const CommandLine& line, const Config& config, const Status& 
     } else if (!other.value().empty()) {
       text += "warning: the systemd service has its data in " + other.value() + "\n";
     }
+    // The image's entry point reads this line.
+    if (IsAdministrator(config, "default", std::nullopt)) text += "password: none\n";
     if (config.dir_given) text += "data directory: " + config.dir + "\n";
     return text + "The server starts with this configuration.\n";
   }

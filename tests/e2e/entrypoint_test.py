@@ -107,6 +107,25 @@ class Entrypoint(unittest.TestCase):
         shell.terminate()
         self.assertEqual(shell.wait(PATIENCE_S), 0)
 
+    def test_the_password_variable_of_another_image_leaves_no_open_server(self) -> None:
+        for name, value in {"REDIS_PASSWORD": "word", "VALKEY_PASSWORD": "word", "REDIS_PASSWORD_FILE": "/word",
+                            "VALKEY_PASSWORD_FILE": "/word", "REDIS_ARGS": "--save 60 1 --requirepass word",
+                            "REDIS_EXTRA_FLAGS": "--requirepass word"}.items():
+            for options in (), ("--requirepass", ""), ("--user", "app", "on", ">word"):
+                with self.subTest(name=name, options=options):
+                    refused = self.start(ENTRYPOINT, "config", *options, **{name: value})
+                    self.assertIn(f"{name} is set", refused.communicate(timeout=PATIENCE_S)[1])
+                    self.assertEqual(refused.returncode, 1)
+
+    def test_that_variable_is_harmless_beside_a_password_or_if_it_is_empty(self) -> None:
+        for options in ("--requirepass", "word"), ("--user", "default", "on", ">word", "+@all"):
+            server = self.start(ENTRYPOINT, "config", *options, REDIS_PASSWORD="word")
+            wait_until(lambda: self.logs_in("word"), "the password works")
+            server.terminate()
+            self.assertEqual(server.wait(PATIENCE_S), 0)
+        checked = self.start(ENTRYPOINT, "--check-config", "config", REDIS_PASSWORD="", REDIS_ARGS="--save 60 1")
+        self.assertEqual(checked.wait(PATIENCE_S), 0)
+
     def test_a_shell_with_options_gives_way_to_the_server(self):
         shell = self.start(ENTRYPOINT, "sh", "-euc", f'true; {self.folder}/redis-server config --requirepass word')
         wait_until(lambda: self.logs_in("word"), "the password works")
