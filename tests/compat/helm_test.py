@@ -27,7 +27,7 @@ import firewall  # noqa: E402
 from control_plane import ControlPlane, find_programs  # noqa: E402
 from kvorum_cluster import VERSION, Client, ReplyError, wait_until  # noqa: E402
 from kvorum_manual import code_block, recipe  # noqa: E402
-from kvorum_releases import NEWEST  # noqa: E402
+from kvorum_releases import COMMITS, NEWEST  # noqa: E402
 from kvorum_tls import Authority  # noqa: E402
 from pod_runner import GATEWAY, PodRunner  # noqa: E402
 from released_programs import released_program  # noqa: E402
@@ -432,6 +432,55 @@ class Lifecycle(unittest.TestCase):
         self.kubectl("create", "job", name, "--from=cronjob/kvorum-backup")
         self.kubectl("wait", f"job/{name}", "--for=condition=Complete", "--timeout=120s")
         return max(self.runner.volume(self.namespace, "backups").iterdir())
+
+    def settle_release(self, shards: int, version: str) -> None:
+        def has_rolled_out() -> bool:
+            images = [pod.container["image"] for pod in self.pods().values() if pod.ready]
+            return images == [f"kvorum:{version}"] * 3 * shards
+        self.wait_for(has_rolled_out, f"the pods of {version}")
+        self.settle_shards(shards)
+
+    def feature_levels(self) -> set[int]:
+        levels = set()
+        for pod in self.pods().values():
+            with self.connect(pod) as client:
+                info = client("RAFT", "INFO")
+            levels.add(info[info.index(b"feature_level") + 1])
+        return levels
+
+    def upgrade_and_roll_back(self, shards: int) -> None:
+        """The modules are off, as in every cluster that was upgraded to the previous release."""
+        folder = self.add_released_image()
+        chart = folder / CHART.relative_to(ROOT)
+        (old,) = re.findall(r'^appVersion: "?([\d.]+)', (chart / "Chart.yaml").read_text(), re.M)
+        home = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (home / "deploy").symlink_to(ROOT / "deploy")
+        self.sets = [f"written:{number}" for number in range(64)]
+        self.plane.run("helm", self.namespace, "install", "kvorum", chart, *[f"--set=shards={shards}"] * (shards > 1),
+                       "--set-literal=config=builtin-modules no\n")
+        self.settle_release(shards, old)
+        self.assertRaisesRegex(ReplyError, "builtin-modules|unknown command", self.ask, "JSON.SET", "a", "$", "1")
+
+        def upgrade() -> None:
+            self.follow("upgrading.md", "Upgrade on Kubernetes", home,
+                        lambda line: line.replace("--reuse-values", "--reuse-values --set config="))
+            self.settle_release(shards, VERSION)
+            self.assertEqual(self.feature_levels(), {COMMITS[NEWEST]})
+        upgrade()
+        self.assertEqual(self.ask("JSON.SET", "a", "$", "1"), "OK")
+        self.plane.run("helm", self.namespace, "rollback", "kvorum")
+        self.settle_release(shards, old)
+        self.assertEqual(self.ask("JSON.GET", "a"), b"1")
+        upgrade()
+        self.follow("upgrading.md", "Finalize on Kubernetes", home)
+        self.wait_for(lambda: self.feature_levels() == {COMMITS[NEWEST] + 1}, "the new feature level")
+        self.check_writes()
+
+    def test_the_previous_release_is_upgraded_and_rolled_back(self) -> None:
+        self.upgrade_and_roll_back(1)
+
+    def test_the_previous_release_with_shards_is_upgraded_and_rolled_back(self) -> None:
+        self.upgrade_and_roll_back(2)
 
     def test_an_upgraded_release_grows_to_three_shards_and_shrinks_to_two(self):
         folder = self.add_released_image()
