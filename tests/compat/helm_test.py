@@ -420,12 +420,18 @@ class Lifecycle(unittest.TestCase):
         self.start_writer()
 
     def follow(self, page, heading, folder, edit=lambda line: line):
-        """Runs a section of the manual. There is no kubelet, so the runner stands in for `kubectl exec`."""
+        """Runs a section of the manual."""
         for line in map(edit, recipe(page, heading)):
-            if found := re.fullmatch(r"kubectl exec (\S+) -- (.*)", line):
-                self.assertEqual(self.pods()[found[1]].execute(shlex.split(found[2])).wait(60), 0, line)
+            self.run_line(line, folder)
+
+    def run_line(self, line: str, folder: Path) -> None:
+        """There is no kubelet, so the runner stands in for `kubectl exec`."""
+        for command in re.split(r" *&&\s*", line.strip()):
+            if found := re.fullmatch(r"kubectl (?:-n \S+ )?exec (\S+) -- (.*)", command):
+                if code := self.pods()[found[1]].execute(shlex.split(found[2])).wait(60):
+                    raise subprocess.CalledProcessError(code, command)
             else:
-                self.plane.shell(self.namespace, line, folder)
+                self.plane.shell(self.namespace, command, folder)
 
     def back_up(self):
         name = f"backup-{random.getrandbits(32):x}"
@@ -506,6 +512,10 @@ class Lifecycle(unittest.TestCase):
 
         self.helm("shards=2")
         self.wait_for(lambda: re.search("Draining.*waiting for slots", self.job_log(), re.S), "the drain")
+        notes = self.plane.run("helm", self.namespace, "get", "notes", "kvorum")
+        cleanup = re.findall(r"kubectl \S+ \S+ exec .*delete pvc [^\n]*", notes, re.S)[0]
+        with self.assertRaisesRegex(subprocess.CalledProcessError, "RAFT SHARDS"):
+            self.run_line(cleanup, folder)
         self.plane.run("helm", self.namespace, "rollback", "kvorum")
         self.settle_shards(3)
 
@@ -514,7 +524,8 @@ class Lifecycle(unittest.TestCase):
         self.assertIn("kvorum-shard in (3)", self.plane.run("helm", self.namespace, "get", "notes", "kvorum"))
         options = "--tls --cacert /etc/kvorum-tls/ca.crt --tls-verify ca --cert /etc/kvorum-tls/tls.crt"
         self.follow("operate/kubernetes.md", "Clean up after a shrink", folder,
-                    lambda line: line.replace(" status ", f" status {options} --key /etc/kvorum-tls/tls.key "))
+                    lambda line: line.replace(" 127.0.0.1", f" {options} --key /etc/kvorum-tls/tls.key 127.0.0.1"))
+        self.run_line(cleanup, folder)
         self.assertEqual(len(self.kubectl("get", "pvc", "-o", "name").split()), 6)
         self.assertEqual(self.ask("DBSIZE"), 3_000 + len(self.sets))
         self.check_writes()

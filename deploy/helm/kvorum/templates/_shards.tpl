@@ -24,5 +24,6 @@ labels: {{ include "kvorum.shardLabels" . }}
 annotations:
   helm.sh/resource-policy: keep
   argocd.argoproj.io/sync-options: Prune=false
+  kustomize.toolkit.fluxcd.io/prune: disabled
 {{- end }}
 {{- end -}}
