@@ -56,8 +56,9 @@ Status Download(BlockingClient& client, BlockingClient& watcher, double rate, Ne
   }
 }
 
-Status BackupFrom(const ToolArguments& arguments, ClusterClient& cluster, const NamedNode& node,
-                  double rate, NewFile& file) {
+// Returns the slots that the backup has.
+Result<SlotSet> BackupFrom(const ToolArguments& arguments, ClusterClient& cluster,
+                           const NamedNode& node, double rate, NewFile& file) {
   const auto client = cluster.Connect(node, kBackupPatience);
   if (!client.ok()) return client.status();
   const std::string address = cluster.AddressFor(node);
@@ -73,7 +74,7 @@ Status BackupFrom(const ToolArguments& arguments, ClusterClient& cluster, const 
                 << backup.value().meta.index.value() << ", " << file.size() << " bytes from "
                 << address << ", verified\n"
                 << MissingSlots(backup.value().slots);
-  return Status::Ok();
+  return backup.value().slots;
 }
 
 }  // namespace
@@ -117,8 +118,12 @@ Status TakeBackup(const ToolArguments& arguments) {
   for (const NamedNode& node : nodes.value()) {
     if (Status begun = file.Begin(); !begun.ok()) return begun;
     if (!status.ok()) std::cerr << status.message() << "; asking " << node.address << '\n';
-    status = BackupFrom(arguments, cluster, node, static_cast<double>(rate), file);
-    if (status.ok() || file.failed()) break;
+    const Result<SlotSet> slots =
+        BackupFrom(arguments, cluster, node, static_cast<double>(rate), file);
+    if (slots.ok())
+      return DemandAllSlots(slots.value(), arguments, "Back up to a directory with --all-shards");
+    status = slots.status();
+    if (file.failed()) break;
   }
   return status;
 }

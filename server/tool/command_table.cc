@@ -198,13 +198,15 @@ for a snapshot and a log of each flushed shard in TMPDIR.
     --dry-run     list the keys that would be restored or skipped
 )"},
     {.command = "backup",
-     .forms = {{{TakeBackup, kCluster, 2, "--rate= --all-shards --recent-log --no-report "}}},
+     .forms = {{{TakeBackup, kCluster, 2,
+                 "--rate= --all-shards --one-shard --recent-log --no-report "}}},
      .summary = "Copy and verify a snapshot of one shard or of all.",
-     .synopsis = "       kvorum-tool backup [host:port,...] <file> [--rate BYTES]\n"
+     .synopsis = "       kvorum-tool backup [host:port,...] <file> [--one-shard] [--rate BYTES]\n"
                  "       kvorum-tool backup [host:port,...] <directory> --all-shards\n"
                  "       kvorum-tool backup [host:port] <directory> --recent-log\n",
      .details = R"(Prefers a follower of the first node that answers. The file - is standard output.
     --all-shards  back up every shard at one moment, from its leader
+    --one-shard   succeed although the file lacks the keys of other shards
     --recent-log  save that node's log since its last snapshot, as an archive
     --no-report   the nodes count this backup only when they get RAFT BACKUP DONE
     --rate BYTES  the limit per second; 64mb by default
@@ -267,13 +269,15 @@ The third form writes the source's keys to a running cluster.
 )",
      .reads_source = true},
     {.command = "export",
-     .forms = {{{ExportRdb, kFiles, 2, "--match= --index= --before= --skip= --history= --for= "}}},
+     .forms = {{{ExportRdb, kFiles, 2,
+                 "--match= --index= --before= --skip= --history= --for= --one-shard "}}},
      .summary = "Write an RDB file for Redis or Valkey.",
      .synopsis = R"(       kvorum-tool export <source> <RDB file>
-                   [--match PATTERN] [MOMENT] [SKIP] [--for redis|valkey]
+                   [--match PATTERN] [MOMENT] [SKIP] [--for redis|valkey] [--one-shard]
 )",
      .details = R"(    --match PATTERN     only keys that match this glob pattern
     --for redis|valkey  the format of hash field TTLs; required if there are any
+    --one-shard         succeed although the source lacks the keys of other shards
 )",
      .reads_source = true},
     {.command = "migrate",

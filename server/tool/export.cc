@@ -59,7 +59,7 @@ Status ExportRdb(const ToolArguments& arguments) {
   const auto sources = SourcesIn(arguments.words[0]);
   if (!sources.ok()) return sources.status();
   store::RdbWriter writer(form);
-  std::string missing;
+  SlotSet slots;
   const store::Glob pattern(arguments.Option("--match", "*"));
   const bool takes_all = !arguments.options.contains("--match");
   const KeyFilter filter = [&](uint8_t /*database*/, std::string_view key) {
@@ -70,7 +70,7 @@ Status ExportRdb(const ToolArguments& arguments) {
     if (!state.ok()) return state.status();
     if (Status status = WriteKeys(*state.value(), arguments, filter, writer, file); !status.ok())
       return status;
-    if (sources.value().size() == 1) missing = MissingSlots(state.value()->group().own.slots);
+    if (sources.value().size() == 1) slots = state.value()->group().own.slots;
     if (&source != &sources.value().back()) continue;
     PrintIndexCommands(file.report(), "The file has no search indexes. These commands define them:",
                        state.value()->indexes().Commands());
@@ -78,9 +78,9 @@ Status ExportRdb(const ToolArguments& arguments) {
   }
   Status status = file.Append(writer.Take());
   if (status.ok()) status = file.Keep();
-  if (status.ok())
-    file.report() << missing << arguments.words[1] << ": " << writer.keys() << " keys\n";
-  return status;
+  if (!status.ok()) return status;
+  file.report() << MissingSlots(slots) << arguments.words[1] << ": " << writer.keys() << " keys\n";
+  return DemandAllSlots(slots, arguments, "Export a backup of all shards");
 }
 
 }  // namespace kvorum::server

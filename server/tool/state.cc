@@ -2,6 +2,7 @@
 #include "server/tool/state.h"
 
 #include <algorithm>
+#include <format>
 
 #include "resp/format.h"
 #include "resp/reply_reader.h"
@@ -65,6 +66,13 @@ std::string MissingSlots(const SlotSet& own) {
   if (missing.ranges.empty()) return {};
   return "This is one shard of several: the keys of the slots " + missing.Text() +
          " are not included.\n";
+}
+
+Status DemandAllSlots(const SlotSet& own, const ToolArguments& arguments, std::string_view advice) {
+  if (MissingSlots(own).empty() || arguments.Has("--one-shard")) return Status::Ok();
+  return {StatusCode::kInvalid,
+          std::format("the file was written, but has only one shard's keys. {}, or add --one-shard",
+                      advice)};
 }
 
 Status VisitKeys(store::Machine& machine, uint8_t database, const std::string& pattern,

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "server/tool/arguments.h"
 #include "store/machine.h"
 
 namespace kvorum::server {
@@ -23,6 +24,8 @@ int64_t NumberFrom(store::Machine& machine, uint8_t database,
 [[nodiscard]] int64_t CountKeys(store::Machine& machine);
 // A line that names the slots of other shards, or "".
 [[nodiscard]] std::string MissingSlots(const SlotSet& own);
+// For a copy that was written with these slots. A nightly job must notice a split.
+Status DemandAllSlots(const SlotSet& own, const ToolArguments& arguments, std::string_view advice);
 
 // The first error of `visit` ends it.
 Status VisitKeys(store::Machine& machine, uint8_t database, const std::string& pattern,

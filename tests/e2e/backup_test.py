@@ -216,7 +216,17 @@ class Backups(unittest.TestCase):
             self.assertGreater(other.ask(1, "TTL", "z", proxy=True), 700)
             self.assertGreater(other.ask(1, "HTTL", "h", "FIELDS", 1, words[0], proxy=True)[0], 700)
             self.assertEqual(other.ask(1, "DBSIZE") + other.ask(2, "DBSIZE"), 5)
-            self.assertIn("slots 8192-16383 are not included", self.tool("backup", restore[-1], self.file))
+
+    def test_a_copy_of_one_shard_is_written_but_fails_unless_that_was_meant(self) -> None:
+        with Groups(SERVER, first=2, size=1) as cluster:
+            cluster.settle(2)
+            address, dump = f"127.0.0.1:{cluster.nodes[1].port}", self.folder / "dump.rdb"
+            for words in ("backup", address, self.file), ("export", self.file, dump):
+                self.assertRegex(self.tool(*words, code=1), "(?s)slots 8192-16383 are not included.*--one-shard")
+                words[-1].unlink()
+                self.tool(*words, "--one-shard")
+            self.tool("backup", address, self.folder / "all", "--all-shards")
+            self.tool("export", self.folder / "all", dump)
 
     def test_one_run_at_a_time_writes_a_file(self):
         self.client.pipeline([("SET", i, os.urandom(100_000)) for i in range(30)])

@@ -145,7 +145,7 @@ class Division(unittest.TestCase):
             self.assertEqual([cluster.ask(late, "GET", k, proxy=True) for k in "ab"], [b"a", b"b"])
             file = os.path.join(cluster.folder, "backup")
             address = f"127.0.0.1:{cluster.nodes[1].port}"
-            subprocess.run([TOOL, "backup", address, file], check=True, capture_output=True)
+            subprocess.run([TOOL, "backup", address, file, "--one-shard"], check=True, capture_output=True)
             cluster_id = cluster.info(1)["cluster_id"]
             cluster.kill(1)
             node = cluster.nodes[9] = Node(9, cluster.folder)

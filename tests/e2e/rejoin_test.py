@@ -66,7 +66,8 @@ class Restores(unittest.TestCase):
         self.cluster.ask(2, "SET", "{b}1", 1, proxy=True)
 
     def back_up(self, number, *options):
-        return self.tool("backup", f"127.0.0.1:{self.cluster.nodes[number].port}", self.backup, *options)
+        return self.tool("backup", f"127.0.0.1:{self.cluster.nodes[number].port}", self.backup,
+                         *options or ["--one-shard"])
 
     def restore(self, number, *options, source=None):
         """A node of the same cluster that is not started."""
@@ -216,7 +217,8 @@ class LostShards(Restores):
 
         def archived():
             names = {file.name[:33] for file in archive.glob(f"*-{group}-*.snap")} - {old}
-            return names and "3 keys" in self.tool("export", archive, self.folder / "dump.rdb", "--history", *names)
+            return names and "3 keys" in self.tool("export", archive, self.folder / "dump.rdb", "--one-shard",
+                                                   "--history", *names)
         eventually(archived, "the restored shard's own history")
         self.assertNotIn("later", self.tool("log", archive, "--history", old))
 

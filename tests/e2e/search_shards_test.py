@@ -172,7 +172,7 @@ class SearchInShards(unittest.TestCase):
             backup = self.folder / f"backup-{is_from_before_the_split}"
             if not is_from_before_the_split:
                 self.split(cluster, "SLOTS", 8192, 16383)
-            tool("backup", f"127.0.0.1:{cluster.nodes[max(cluster.nodes)].port}", backup)
+            tool("backup", f"127.0.0.1:{cluster.nodes[max(cluster.nodes)].port}", backup, "--one-shard")
             cluster.ask(1, "FT.DROPINDEX", "old")
             if is_from_before_the_split:
                 self.split(cluster, "SLOTS", 8192, 16383)
@@ -208,7 +208,7 @@ class SearchInShards(unittest.TestCase):
         for n in range(20):
             eventually(lambda n=n: cluster.ask(1, "HSET", f"d:{n}", "n", n, proxy=True), "a key")
         self.assertRaisesRegex(ReplyError, "unknown command", cluster.ask, 2, "FT._LIST")
-        tool("backup", f"127.0.0.1:{cluster.nodes[2].port}", self.backup)
+        tool("backup", f"127.0.0.1:{cluster.nodes[2].port}", self.backup, "--one-shard")
         eventually(lambda: cluster.ask(1, "CONFIG", "SET", "builtin-modules", "yes"), "the modules")
         cluster.server = SERVER
         for number in 1, 2:

@@ -106,7 +106,7 @@ class SlotMigration(unittest.TestCase):
         self.assertIn("migration of slots 0-4000 5000 to shard", self.tool("status", 4))
         wait_until(lambda: "kvorum_slot_migration_jobs 1" in cluster.page(2)[1], "the metric")
         wait_until(lambda: "copying" in json.loads(cluster.page(6, "/status.json")[1])["slot_migration"], "the page")
-        self.tool("backup", 4, backup := Path(cluster.folder, "target.snap"))
+        self.tool("backup", 4, backup := Path(cluster.folder, "target.snap"), "--one-shard")
         copy = self.restored(backup)
         self.assertEqual((copy("DBSIZE"), copy("CLUSTER", "GETSLOTMIGRATIONS")), (cluster.ask(4, "DBSIZE"), []))
         for member in (4, 1):

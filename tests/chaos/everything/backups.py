@@ -28,7 +28,7 @@ class Backups:
 
     def take(self, node, tags):
         """Backs up the node's shard, or all shards for TAGS. Returns None if the tool has failed."""
-        suffix, options = ("", ["--all-shards"]) if tags == TAGS else (".snap", [])
+        suffix, options = ("", ["--all-shards"]) if tags == TAGS else (".snap", ["--one-shard"])
         backup = Backup(self.run.folder / f"backup-{next(self.numbers)}{suffix}", tags, time.monotonic())
         cert, key = self.cluster.certificate
         result = self.cluster.tool("backup", f"127.0.0.1:{self.cluster.nodes[node].port}", backup.path,

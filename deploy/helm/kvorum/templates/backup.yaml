@@ -50,7 +50,7 @@ whether it lacks slots. Old backups go only after one with all slots has succeed
 {{- $options := dig "restic" "existingSecret" "" .Values.backup | empty | ternary `"$@"` `"$@" --no-report` -}}
 name=/backups/$PREFIX.$$(date -u +%Y%m%dT%H%M%SZ)
 {{- if eq (include "kvorum.shards" .) "1" }}
-report=$$(kvorum-tool backup "$SOURCE" "$name.draft" {{ $options }})
+report=$$(kvorum-tool backup "$SOURCE" "$name.draft" --one-shard {{ $options }})
 echo "$report"
 case "$report" in
   *"one shard of several"*) rm "$name.draft" ;;
