@@ -189,13 +189,15 @@ same release, but only a majority of a shard that has the problem upgrade_needed
      .synopsis = "       kvorum-tool reload-secrets [host:port]\n",
      .details = "If any file is empty or unreadable, no node changes anything.\n"},
     {.command = "undo-flush",
-     .forms = {{{UndoFlush, kCluster, 1, "--since= --dry-run --yes "}}},
+     .forms = {{{UndoFlush, kCluster, 1, "--since= --restart-ttls --dry-run --yes "}}},
      .summary = "Bring back the keys of the last FLUSHALL or FLUSHDB.",
-     .synopsis = "       kvorum-tool undo-flush [host:port] [--since TIME] [--dry-run] [--yes]\n",
+     .synopsis = "       kvorum-tool undo-flush [host:port] [--since TIME] [--restart-ttls] "
+                 "[--dry-run] [--yes]\n",
      .details = R"(Covers all shards, and keeps keys that exist. It needs a node's memory, and room
 for a snapshot and a log of each flushed shard in TMPDIR.
-    --since TIME  undo all flushes from that time on
-    --dry-run     list the keys that would be restored or skipped
+    --since TIME    undo all flushes from that time on
+    --restart-ttls  give each key the TTL that it had left, even if it has expired since
+    --dry-run       list the keys that would be restored or skipped
 )"},
     {.command = "backup",
      .forms = {{{TakeBackup, kCluster, 2,
@@ -223,7 +225,7 @@ for a snapshot and a log of each flushed shard in TMPDIR.
          {{{.run = RestoreKeys,
             .target = kNode,
             .options = "--to= --match= --slots= --index= --before= --skip= --history= --replace "
-                       "--db= --dry-run ",
+                       "--db= --restart-ttls --dry-run ",
             .chosen_by = "--to"},
            {.run = RestoreByConfig,
             .options =
@@ -242,7 +244,7 @@ for a snapshot and a log of each flushed shard in TMPDIR.
        kvorum-tool restore <source> <new directory> <node id> [MOMENT] [SKIP]
                    [--members ID,ID... --cluster-id NUMBER] [--shard SHARD] [--slots RANGES]
                    [--maxmemory BYTES] [--allow-idle] [--hold-expiry] [--reset-users]
-       kvorum-tool restore <source> --to <host:port> [--slots RANGES]
+       kvorum-tool restore <source> --to <host:port> [--slots RANGES] [--restart-ttls]
                    [--match PATTERN] [--db NUMBER] [MOMENT] [SKIP] [--replace] [--dry-run]
 )",
      .details = R"(Run the first form on every machine, with that node's configuration.
@@ -265,6 +267,7 @@ The third form writes the source's keys to a running cluster.
     --slots RANGES           only keys in these slots, such as 0-4095,8192-12287
     --db NUMBER              only keys of this database
     --replace                overwrite keys that exist
+    --restart-ttls           give each key the TTL that it had left, even if it has expired since
     --dry-run                list the keys that would be restored or skipped
 )",
      .reads_source = true},

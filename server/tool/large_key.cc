@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "disk/files.h"
+#include "server/net/clocks.h"
 #include "store/command/type_row.h"
 #include "store/keyspace/record.h"
 #include "store/keyspace/slot.h"
@@ -35,8 +36,10 @@ Status SendParts(store::Machine& source, const KeyCopy& key, const std::string& 
     return {StatusCode::kInvalid, "its temporary key was evicted or deleted"};
   };
   const store::Record& record = *source.Find(key.database, key.name);
+  // A part of only expired fields would delete the temporary key.
+  const UnixMs now = key.absolute ? ReadClocks().wall_ms : source.expiry_time();
   return store::FindType(record.type())
-      ->rebuild(*record.collection(), {temporary, source.expiry_time(), key.later, send});
+      ->rebuild(*record.collection(), {temporary, now, key.later, send});
 }
 
 // In one transaction, so that the temporary key never stays without a TTL.

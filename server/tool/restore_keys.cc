@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// kvorum-tool restore --to: brings keys back into a running cluster. Each gets the time that it had
-// left, so nothing dies at once because its deadline has passed since. The keys of an RDB file keep
-// their deadlines, as when Redis loads the file.
+// kvorum-tool restore --to: brings keys back into a running cluster. Keys and hash fields keep
+// their deadlines, as when Redis loads a file, so that no expired token or lock returns.
 #include <algorithm>
 #include <iostream>
 
@@ -20,6 +19,7 @@
 #include "server/tool/state.h"
 #include "store/keyspace/glob.h"
 #include "store/keyspace/index_definitions.h"
+#include "store/keyspace/record.h"
 #include "store/keyspace/slot.h"
 
 namespace kvorum::server {
@@ -76,6 +76,8 @@ class KeyRestorer {
   [[nodiscard]] bool Report() const {
     if (!choice_.is_dry_run && kept_ > kMostNamedKeys)
       std::cerr << "and " << kept_ - kMostNamedKeys << " more; --dry-run lists all keys\n";
+    if (expired_ > 0)
+      std::cout << expired_ << " keys have expired since; --restart-ttls would restore them\n";
     std::cout << restored_
               << (choice_.is_dry_run ? " keys would be restored, " : " keys restored, ") << kept_
               << (choice_.is_dry_run ? " exist and would be" : " exist and were")
@@ -84,15 +86,23 @@ class KeyRestorer {
   }
 
   Status Add(const std::string& name) {
+    const store::Record* const record = source_.Find(database_, name);
+    const UnixMs now = ReadClocks().wall_ms;
+    // With REPLACE, such a key would also delete a newer one of its name.
+    if (record == nullptr || (!choice_.restarts_ttls && record->ExpiredAt(now))) {
+      ++expired_;
+      if (choice_.is_dry_run) std::cout << "expired " << NameOf(database_, name) << '\n';
+      return Status::Ok();
+    }
     if (choice_.is_dry_run) return Queue({"EXISTS", name});
-    const UnixMs deadline = NumberFrom(source_, database_, {"pexpiretime", name});
+    const UnixMs deadline = record->deadline().value_or(0);
     const bool large = IsLarge(name);
-    const UnixMs ttl = choice_.keeps_deadlines ? deadline : deadline - then_;
-    const UnixMs later = choice_.keeps_deadlines ? 0 : ReadClocks().wall_ms - then_;
+    const UnixMs ttl = choice_.restarts_ttls ? deadline - then_ : deadline;
+    const UnixMs later = choice_.restarts_ttls ? now - then_ : 0;
     const KeyCopy key{.database = database_,
                       .name = name,
                       .ttl = deadline <= 0 ? 0 : std::max<UnixMs>(ttl, 1),
-                      .absolute = choice_.keeps_deadlines,
+                      .absolute = !choice_.restarts_ttls,
                       .later = std::max<UnixMs>(later, 0),
                       .replace = choice_.replaces};
     if (large && CanTravelInParts(source_, key)) {
@@ -177,11 +187,14 @@ class KeyRestorer {
   size_t bytes_ = 0;
   size_t restored_ = 0;
   size_t kept_ = 0;
+  size_t expired_ = 0;
   size_t too_large_ = 0;
 };
 
-Status RestoreKeysIn(const std::string& source, const RecoveryPoint& point, KeyChoice choice,
+Status RestoreKeysIn(const std::string& source, const RecoveryPoint& point, const KeyChoice& choice,
                      RoutedClient& target, bool is_only_source) {
+  if (choice.restarts_ttls && IsRdbFile(source))
+    return {StatusCode::kInvalid, "--restart-ttls needs a backup or an archive, not an RDB file"};
   const store::Glob pattern(choice.pattern);
   const auto state = LoadState(source, point, [&](uint8_t database, std::string_view key) {
     return (choice.databases >> database & 1) != 0 && choice.slots.Has(store::SlotOf(key)) &&
@@ -190,7 +203,6 @@ Status RestoreKeysIn(const std::string& source, const RecoveryPoint& point, KeyC
   if (!state.ok()) return state.status();
   if (state.value()->import().hides_data())
     return {StatusCode::kInvalid, "this state contains an unfinished import"};
-  choice.keeps_deadlines = IsRdbFile(source);
   if (is_only_source) std::cerr << MissingSlots(state.value()->group().own.slots);
   return RestoreKeysOf(*state.value(), choice, target);
 }
@@ -217,7 +229,8 @@ Status RestoreKeys(const ToolArguments& arguments) {
                    .pattern = arguments.Option("--match", "*"),
                    .slots = slots.value(),
                    .replaces = arguments.Has("--replace"),
-                   .is_dry_run = arguments.Has("--dry-run")};
+                   .is_dry_run = arguments.Has("--dry-run"),
+                   .restarts_ttls = arguments.Has("--restart-ttls")};
   ClusterClient cluster(Credentials::From(arguments), arguments.Option("--to"));
   RoutedClient target(cluster);
   const auto sources = SourcesIn(arguments.words[0]);

@@ -17,7 +17,7 @@ struct KeyChoice {
   SlotSet slots{};
   bool replaces = false;
   bool is_dry_run = false;
-  bool keeps_deadlines = false;  // otherwise each key gets the time that it had left
+  bool restarts_ttls = false;  // each key gets the time that it had left, in place of its deadline
   bool prints_indexes = true;
 };
 

@@ -130,8 +130,7 @@ class FlushUndo {
     for (const PastFlush& flush : chosen_) std::cout << "  " << flush.Text() << '\n';
     if (!others.empty()) std::cout << "Not undone, unless --since TIME covers them:\n";
     for (const PastFlush& flush : others) std::cout << "  " << flush.Text() << '\n';
-    std::cout << "Keys that exist now are kept. Keys that were deleted or would have expired since "
-                 "the flush\n"
+    std::cout << "Keys that exist now are kept. Keys that clients have deleted since the flush\n"
                  "return too, such as released locks and finished jobs.\n";
     return Status::Ok();
   }
@@ -197,7 +196,8 @@ class FlushUndo {
     constexpr size_t kRestoreTries = 10;
     if (Status status = number == 0 ? Status::Ok() : Load(number); !status.ok()) return status;
     const KeyChoice choice{.databases = chosen_[number].databases,
-                           .is_dry_run = arguments_.Has("--dry-run")};
+                           .is_dry_run = arguments_.Has("--dry-run"),
+                           .restarts_ttls = arguments_.Has("--restart-ttls")};
     for (size_t tries = 1;; ++tries) {
       RoutedClient target(cluster_, running_[tries % running_.size()]);
       Status status = RestoreKeysOf(*state_, choice, target);

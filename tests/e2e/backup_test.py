@@ -9,6 +9,7 @@ import random
 import signal
 import subprocess
 import sys
+import time
 import tempfile
 import unittest
 from pathlib import Path
@@ -78,7 +79,7 @@ class Backups(unittest.TestCase):
         self.assertIn("140 keys", run("backup", self.address, self.folder / "all", "--all-shards").stdout)
         self.assertEqual(run("verify", self.file).returncode, 4)
 
-    def test_keys_come_back_beside_newer_writes_with_the_time_that_they_had_left(self):
+    def test_keys_come_back_beside_newer_writes_with_their_deadlines(self):
         self.client.pipeline([("MSET", "cart:1", "old", "cart:2", "old", "other", 1), ("EXPIRE", "cart:2", 1000),
                               ("HSETEX", "cart:h", "EX", 1000, "FIELDS", 1, "f", 1)])
         deadlines = [("PEXPIRETIME", "cart:2"), ("HPEXPIRETIME", "cart:h", "FIELDS", 1, "f")]
@@ -91,12 +92,34 @@ class Backups(unittest.TestCase):
         self.assertIn("0 keys restored, 0 exist", self.tool(*restore, "--db", "1"))
         self.assertRegex(self.tool(*restore, "--db", "0"), "2 keys restored, 1 exist.*\nskipped.* db0 cart:1\n")
         self.assertEqual(self.client("MGET", "cart:1", "cart:2", "other"), [b"new", b"old", None])
+        self.assertEqual(self.client.pipeline(deadlines), before)
+        self.tool(*restore, "--replace", "--restart-ttls")
         for later, earlier in zip(self.client.pipeline(deadlines), before, strict=True):
             self.assertGreater(later, earlier)
-        self.tool(*restore, "--replace")
         self.assertEqual(self.client("GET", "cart:1"), b"old")
         self.file.write_bytes(self.file.read_bytes()[:-1])
         self.tool(*restore, code=1)
+
+    def test_expired_keys_and_fields_return_only_on_request(self) -> None:
+        fields = [word for n in range(2000) for word in (n, "x" * 1000)]  # these travel in parts
+        self.client.pipeline([
+            ("SET", "kept", 1), ("HSET", "large:some", "kept", 1), ("HSET", "small:some", "kept", 1),
+            ("SET", "token", "old", "EX", 5), ("SET", "lock", "old", "EX", 5),
+            *(("HSETEX", f"{size}:{which}", "EX", 5, "FIELDS", count, *fields[:2 * count])
+              for size, count in (("large", 2000), ("small", 1)) for which in ("all", "some"))])
+        end = self.client("HPEXPIRETIME", "small:some", "FIELDS", 1, 0)[0]
+        self.assertIn("7 keys", self.tool("backup", self.address, self.file))
+        self.client.pipeline([("FLUSHALL",), ("SET", "lock", "new")])
+        wait_until(lambda: time.time() * 1000 > end, "the end of all TTLs")
+        restore = "restore", self.file, "--to", self.address, "--replace"
+        self.assertIn("expired db0 token\n", self.tool(*restore, "--dry-run"))
+        for words in ("undo-flush", self.address, "--yes"), restore:
+            self.client("DEL", "kept", "large:some", "small:some")
+            self.assertRegex(self.tool(*words), "4 keys have expired.*\n3 keys restored")
+            self.assertEqual(self.client("MGET", "kept", "token", "lock"), [b"1", None, b"new"])
+            self.assertEqual(self.client("EXISTS", "large:all", "small:all"), 0)
+            self.assertEqual([self.client("HKEYS", f"{size}:some") for size in ("large", "small")], [[b"kept"]] * 2)
+        self.assertIn("7 keys restored", self.tool(*restore, "--restart-ttls"))
 
     def test_large_collections_reach_redis_in_a_file_and_in_a_full_sync(self):
         self.client("EVAL", """for i = 1, 30000 do
