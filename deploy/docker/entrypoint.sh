@@ -59,13 +59,18 @@ add_defaults_of_redis() {
 # The images of Bitnami and Redis Stack take their password from these variables. Many files set one beside
 # --requirepass, which is fine.
 refuse_ignored_password() {
-  name=$(env | sed -nE -e 's/^((REDIS|VALKEY)_PASSWORD(_FILE)?)=.+/\1/p' \
-    -e 's/^(REDIS_(ARGS|EXTRA_FLAGS))=.*requirepass.*/\1/p' | head -n 1)
-  if [ -n "$name" ] && $as_user kvorum-server --check-config "$@" | grep -qx 'password: none'; then
-    echo "$name is set, but Kvorum does not read it and would need no password." \
+  for name in REDIS_PASSWORD REDIS_PASSWORD_FILE REDIS_ACLFILE VALKEY_PASSWORD VALKEY_PASSWORD_FILE \
+    VALKEY_ACLFILE REDIS_ARGS REDIS_EXTRA_FLAGS; do
+    case $name in
+      *_ARGS | *_FLAGS) asks='--(requirepass|aclfile|user)' ;;
+      *) asks=. ;;
+    esac
+    printenv "$name" | grep -qiE -e "$asks" || continue
+    $as_user kvorum-server --check-config "$@" | grep -qx 'password: none' || return 0
+    echo "$name is set, but Kvorum does not read it, and its configuration has no password." \
       "Set KVORUM_REQUIREPASS or KVORUM_REQUIREPASS_FILE, or remove $name." >&2
     exit 1
-  fi
+  done
 }
 
 # Files for the Alpine images rely on the shell to become the server, which then gets SIGTERM. bash does that.

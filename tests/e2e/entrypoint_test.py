@@ -109,8 +109,8 @@ class Entrypoint(unittest.TestCase):
 
     def test_the_password_variable_of_another_image_leaves_no_open_server(self) -> None:
         for name, value in {"REDIS_PASSWORD": "word", "VALKEY_PASSWORD": "word", "REDIS_PASSWORD_FILE": "/word",
-                            "VALKEY_PASSWORD_FILE": "/word", "REDIS_ARGS": "--save 60 1 --requirepass word",
-                            "REDIS_EXTRA_FLAGS": "--requirepass word"}.items():
+                            "VALKEY_PASSWORD_FILE": "/word", "REDIS_ARGS": "--save 60 1\n--REQUIREPASS word\n",
+                            "REDIS_EXTRA_FLAGS": "--aclfile /users", "REDIS_ACLFILE": "/users"}.items():
             for options in (), ("--requirepass", ""), ("--user", "app", "on", ">word"):
                 with self.subTest(name=name, options=options):
                     refused = self.start(ENTRYPOINT, "config", *options, **{name: value})
