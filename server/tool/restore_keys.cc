@@ -30,6 +30,7 @@ constexpr size_t kMostBytes = size_t{1} << 20;
 constexpr int64_t kLargeKeyBytes = int64_t{1} << 20;
 constexpr int64_t kNeverLargeBytes = int64_t{kMostBytes} / 4;
 constexpr size_t kMostNamedKeys = 20;
+constexpr size_t kMostCopyTries = 5;
 
 std::string NameOf(uint8_t database, const std::string& key) {
   constexpr std::string_view kDigits = "0123456789abcdef";
@@ -85,7 +86,7 @@ class KeyRestorer {
     return too_large_ == 0;
   }
 
-  Status Add(const std::string& name) {
+  Status Add(const std::string& name, size_t tries = 1) {
     const store::Record* const record = source_.Find(database_, name);
     const UnixMs now = ReadClocks().wall_ms;
     // With REPLACE, such a key would also delete a newer one of its name.
@@ -108,6 +109,9 @@ class KeyRestorer {
     if (large && CanTravelInParts(source_, key)) {
       const Result<bool> copied = CopyInParts(source_, key, target_);
       if (copied.ok()) return Count(name, copied.value());
+      // The temporary key vanishes when all fields that it has so far expire.
+      if (key.absolute && tries < kMostCopyTries && record->PartlyExpiredAt(ReadClocks().wall_ms))
+        return Add(name, tries + 1);
       // A user who may only send RESTORE can still restore what fits into one argument.
       if (!copied.status().message().starts_with("NOPERM")) return Failure(name, copied.status());
     }

@@ -29,7 +29,7 @@ kvorum_e2e(
   socket_buffers_test standalone_role_test status_page_test unix_socket_test untrusted_text_test users_test
   WITH ${SERVER})
 kvorum_e2e(large_string_test limits_test peer_rotation_test WITH ${SERVER})
-set_tests_properties(limits_test PROPERTIES TIMEOUT 600)
+set_tests_properties(backup_test limits_test PROPERTIES TIMEOUT 900)
 # This keeps the cores busy, and shows that a short election timeout survives it.
 kvorum_e2e(long_commands_test ALONE WITH ${SERVER})
 # This needs the cores for hundreds of handshakes, which have a time limit.

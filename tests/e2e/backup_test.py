@@ -104,8 +104,8 @@ class Backups(unittest.TestCase):
         fields = [word for n in range(2000) for word in (n, "x" * 1000)]  # these travel in parts
         self.client.pipeline([
             ("SET", "kept", 1), ("HSET", "large:some", "kept", 1), ("HSET", "small:some", "kept", 1),
-            ("SET", "token", "old", "EX", 5), ("SET", "lock", "old", "EX", 5),
-            *(("HSETEX", f"{size}:{which}", "EX", 5, "FIELDS", count, *fields[:2 * count])
+            ("SET", "token", "old", "EX", 15), ("SET", "lock", "old", "EX", 15),
+            *(("HSETEX", f"{size}:{which}", "EX", 15, "FIELDS", count, *fields[:2 * count])
               for size, count in (("large", 2000), ("small", 1)) for which in ("all", "some"))])
         end = self.client("HPEXPIRETIME", "small:some", "FIELDS", 1, 0)[0]
         self.assertIn("7 keys", self.tool("backup", self.address, self.file))
@@ -120,6 +120,19 @@ class Backups(unittest.TestCase):
             self.assertEqual(self.client("EXISTS", "large:all", "small:all"), 0)
             self.assertEqual([self.client("HKEYS", f"{size}:some") for size in ("large", "small")], [[b"kept"]] * 2)
         self.assertIn("7 keys restored", self.tool(*restore, "--restart-ttls"))
+
+    def test_a_hash_that_expires_on_its_way_stops_no_restore(self) -> None:
+        fields = [word for n in range(2000) for word in (n, "x" * 1000)]
+        self.client.pipeline([("SET", "kept", 1), ("HSETEX", "large", "EX", 15, "FIELDS", 2000, *fields)])
+        end = self.client("HPEXPIRETIME", "large", "FIELDS", 1, 0)[0]
+        self.assertIn("2 keys", self.tool("backup", self.address, self.file))
+        self.client("FLUSHALL")
+        wait_until(lambda: time.time() * 1000 > end - 3_000, "the hash's last seconds")
+        with self.cluster.client(self.cluster.wait_for_leader()) as leader:
+            leader("CLIENT", "PAUSE", 4_000, "WRITE")
+        said = self.tool("restore", self.file, "--to", self.address)
+        self.assertRegex(said, "1 keys have expired.*\n1 keys restored")
+        self.assertEqual(self.client("KEYS", "*"), [b"kept"])
 
     def test_large_collections_reach_redis_in_a_file_and_in_a_full_sync(self):
         self.client("EVAL", """for i = 1, 30000 do
