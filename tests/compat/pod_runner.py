@@ -193,7 +193,7 @@ class PodRunner(threading.Thread):
         ip("address", "add", f"{GATEWAY}/16", "dev", "pods")
 
     def add_image(self, name, *programs):
-        folder = self.images[name] = self.folder / f"image-{len(self.images)}"
+        folder = self.images[name] = self.folder / f"image-{len(list(self.folder.glob('image-*')))}"
         folder.mkdir()
         for path in (ROOT / "deploy/docker/entrypoint.sh", ROOT / "deploy/docker/kvorum.conf", *programs):
             shutil.copy(path, folder)
