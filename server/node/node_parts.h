@@ -173,7 +173,7 @@ struct Node::Parts {
         ownership_changes(node, ownership, sessions, groups, guests, notifications, blocked,
                           replies, reads, carrier),
         dispatcher(node, index, sessions, neighbours, room, notifications, pause, access, reads,
-                   importer, abandoned, stats, file_edits, router, slots, scripts, busy, audit),
+                   importer, abandoned, file_edits, router, slots, scripts, busy, audit),
         input(node, stats, sessions, replies, reads, batches, router, dispatcher, budget),
         busy(node, sessions, access, notifications.watchers(), router, input, budget) {}
 

@@ -22,7 +22,6 @@
 #include "server/node/redis_sync/importer.h"
 #include "server/node/session/connection_setup.h"
 #include "server/node/session/pause.h"
-#include "server/node/session/statistics.h"
 #include "store/command/opcode.h"
 #include "store/command/pubsub_replies.h"
 

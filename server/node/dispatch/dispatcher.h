@@ -25,7 +25,6 @@ class Room;
 class Router;
 class ScriptSpread;
 class SlotGate;
-class Statistics;
 
 // The node's thread.
 class Dispatcher {
@@ -33,9 +32,8 @@ class Dispatcher {
   Dispatcher(Surroundings& around, const store::CommandIndex& index, Sessions& sessions,
              const Neighbours& neighbours, Room& room, Notifications& notifications,
              const Pause& pause, Access& access, Reads& reads, const Importer& importer,
-             const AbandonedRequests& abandoned, const Statistics& stats,
-             const FileEdits& file_edits, Router& router, SlotGate& slots, ScriptSpread& scripts,
-             BusyClients& busy, AuditLog& audit)
+             const AbandonedRequests& abandoned, const FileEdits& file_edits, Router& router,
+             SlotGate& slots, ScriptSpread& scripts, BusyClients& busy, AuditLog& audit)
       : around_(around),
         index_(index),
         sessions_(sessions),
@@ -47,7 +45,6 @@ class Dispatcher {
         reads_(reads),
         importer_(importer),
         abandoned_(abandoned),
-        stats_(stats),
         file_edits_(file_edits),
         router_(router),
         slots_(slots),
@@ -93,7 +90,6 @@ class Dispatcher {
   Reads& reads_;
   const Importer& importer_;
   const AbandonedRequests& abandoned_;
-  const Statistics& stats_;
   const FileEdits& file_edits_;
   Router& router_;
   SlotGate& slots_;
