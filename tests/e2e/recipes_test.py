@@ -473,7 +473,7 @@ class Sharding(Secured):
         # Each key is in the backup of exactly one shard.
         (backup,) = recipe("operate/back-up.md", "Take a backup")
         wait_until(lambda: not any(self.info(n)["removes_moved_keys"] for n in self.servers), "moved keys are removed")
-        counts = [int(re.search(r"(\d+) keys", self.run_line(backup.replace("kv1", host)))[1])
+        counts = [int(re.search(r"(\d+) keys", self.run_line(backup.replace("kv1", host) + " --one-shard"))[1])
                   for host in ("kv1", "kv4")]
         self.assertEqual(sum(counts), len(CARTS))
         self.assertNotIn(0, counts)
