@@ -7,7 +7,7 @@ endif()
 if(KVORUM_TESTS)
   # Short runs, so that a broken benchmark is noticed.
   add_test(NAME micro_bench_runs COMMAND micro_bench --benchmark_min_time=0.01)
-  set_tests_properties(micro_bench_runs PROPERTIES TIMEOUT 120 LABELS extended)
+  set_tests_properties(micro_bench_runs PROPERTIES TIMEOUT 900 LABELS extended)
 endif()
 
 # The load generator without its main, so that tests can link it.

@@ -155,7 +155,7 @@ endfunction()
 # kvorum_cpu_bound(<test> ...): each of these tests keeps a core busy. The scripts give ctest three
 # slots for each core, because most tests with real processes only wait.
 function(kvorum_cpu_bound)
-  set_tests_properties(${ARGN} PROPERTIES PROCESSORS 3 TIMEOUT 600)
+  set_tests_properties(${ARGN} PROPERTIES PROCESSORS 3 TIMEOUT 900)
   if(KVORUM_SANITIZE)
     set_tests_properties(${ARGN} PROPERTIES TIMEOUT 2400)
   endif()

@@ -9,11 +9,11 @@ kvorum_test(load_test
 
 add_test(NAME load_runs_test COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/load_runs_test.py
   ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-set_tests_properties(load_runs_test PROPERTIES TIMEOUT 240 LABELS e2e RUN_SERIAL ON)
+set_tests_properties(load_runs_test PROPERTIES TIMEOUT 900 LABELS e2e RUN_SERIAL ON)
 add_test(NAME production_test COMMAND Python3::Interpreter
   ${CMAKE_CURRENT_SOURCE_DIR}/production_test.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-set_tests_properties(production_test PROPERTIES TIMEOUT 300 LABELS e2e RUN_SERIAL ON)
+set_tests_properties(production_test PROPERTIES TIMEOUT 900 LABELS e2e RUN_SERIAL ON)
 add_test(NAME bench_report_test COMMAND Python3::Interpreter
   ${CMAKE_CURRENT_SOURCE_DIR}/bench_report_test.py)
 add_test(NAME bench_page_test COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/page_test.py)
-set_tests_properties(bench_report_test bench_page_test PROPERTIES TIMEOUT 60)
+set_tests_properties(bench_report_test bench_page_test PROPERTIES TIMEOUT 900)

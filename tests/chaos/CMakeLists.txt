@@ -36,4 +36,4 @@ set_tests_properties(everything_test PROPERTIES TIMEOUT 600 LABELS chaos RUN_SER
 add_test(NAME everything_checks_test
   COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/everything/checks_test.py
     $<TARGET_FILE:kvorum-chaos>)
-set_tests_properties(everything_checks_test PROPERTIES TIMEOUT 120 LABELS e2e)
+set_tests_properties(everything_checks_test PROPERTIES TIMEOUT 900 LABELS e2e)

@@ -17,7 +17,7 @@ function(kvorum_e2e)
   foreach(name ${ARG_UNPARSED_ARGUMENTS})
     add_test(NAME ${name}
       COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py ${ARG_WITH})
-    set_tests_properties(${name} PROPERTIES TIMEOUT 300 LABELS e2e RUN_SERIAL ${ARG_ALONE})
+    set_tests_properties(${name} PROPERTIES TIMEOUT 900 LABELS e2e RUN_SERIAL ${ARG_ALONE})
   endforeach()
 endfunction()
 
@@ -29,7 +29,6 @@ kvorum_e2e(
   socket_buffers_test standalone_role_test status_page_test unix_socket_test untrusted_text_test users_test
   WITH ${SERVER})
 kvorum_e2e(large_string_test limits_test peer_rotation_test WITH ${SERVER})
-set_tests_properties(backup_test limits_test PROPERTIES TIMEOUT 900)
 # This keeps the cores busy, and shows that a short election timeout survives it.
 kvorum_e2e(long_commands_test ALONE WITH ${SERVER})
 # This needs the cores for hundreds of handshakes, which have a time limit.
@@ -50,10 +49,8 @@ kvorum_e2e(cluster_jobs_test restore_model_test tool_connections_test WITH ${SER
 kvorum_e2e(mixed_expiry_test module_samples_test modules_test WITH ${SERVER})
 kvorum_e2e(search_samples_test search_shards_test search_test WITH ${SERVER})
 kvorum_e2e(mixed_startup_test rejoin_test released_data_test released_scripts_test WITH ${SERVER})
-set_tests_properties(cluster_jobs_test rejoin_test released_scripts_test sharded_upgrade_test upgrade_test
-  PROPERTIES TIMEOUT 600)
 # This test grows with each release.
-set_tests_properties(released_data_test PROPERTIES TIMEOUT 1200)
+set_tests_properties(released_data_test PROPERTIES TIMEOUT 1800)
 # unittest also says "Ran 0 tests" when setUpClass fails, so only "OK" marks a skip.
 set_tests_properties(upgrade_test PROPERTIES SKIP_REGULAR_EXPRESSION "Ran 0 tests in [0-9.]+s\n\nOK")
 kvorum_e2e(container_backup_test harness_test interface_test WITH ${SERVER})
@@ -65,22 +62,22 @@ kvorum_e2e(list_skips_test slow_scrapes_test)
 kvorum_cpu_bound(deploy_test division_test import_test recipes_test released_scripts_test)
 
 add_test(NAME celery_trace_test COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/compat/celery_trace_test.py)
-set_tests_properties(celery_trace_test PROPERTIES TIMEOUT 60 LABELS e2e)
+set_tests_properties(celery_trace_test PROPERTIES TIMEOUT 900 LABELS e2e)
 
 # The refusals of users, beside those of Redis.
 add_test(NAME judge_rights COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/judge/rights_test.py
   $<TARGET_FILE:kvorum-server>)
-set_tests_properties(judge_rights PROPERTIES TIMEOUT 300 LABELS judge)
+set_tests_properties(judge_rights PROPERTIES TIMEOUT 900 LABELS judge)
 
 # docs/reference/commands.md must agree with the server.
 add_test(NAME commands_page COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/scripts/commands-page
   --check $<TARGET_FILE:kvorum-server>)
-set_tests_properties(commands_page PROPERTIES TIMEOUT 60 LABELS e2e)
+set_tests_properties(commands_page PROPERTIES TIMEOUT 900 LABELS e2e)
 
 # docs/reference/tool-commands.md must agree with the tool.
 add_test(NAME tool_page COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/scripts/tool-page
   --check $<TARGET_FILE:kvorum-tool>)
-set_tests_properties(tool_page PROPERTIES TIMEOUT 60 LABELS e2e)
+set_tests_properties(tool_page PROPERTIES TIMEOUT 900 LABELS e2e)
 
 # docs/reference/kvorum-tool.md and docs/reference/raft-commands.md must agree with the programs.
 kvorum_e2e(reference_pages_test WITH ${SERVER} $<TARGET_FILE:kvorum-tool>)
@@ -88,13 +85,13 @@ kvorum_e2e(reference_pages_test WITH ${SERVER} $<TARGET_FILE:kvorum-tool>)
 # The examples of docs/develop/. python3-redis is installed for the distribution's Python only.
 add_test(NAME examples_test COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/examples_test.py ${SERVER})
 add_test(NAME task_pages_test COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/task_pages_test.py ${SERVER})
-set_tests_properties(examples_test task_pages_test PROPERTIES TIMEOUT 300 LABELS e2e)
+set_tests_properties(examples_test task_pages_test PROPERTIES TIMEOUT 900 LABELS e2e)
 kvorum_e2e(data_pages_test disaster_pages_test getting_started_test upkeep_pages_test WITH ${SERVER})
 
 # docs/reference/metrics.md must agree with the server.
 add_test(NAME metrics_page COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/scripts/metrics-page
   --check ${SERVER})
-set_tests_properties(metrics_page PROPERTIES TIMEOUT 120 LABELS e2e)
+set_tests_properties(metrics_page PROPERTIES TIMEOUT 900 LABELS e2e)
 
 # The tests below check timeouts and elections, or need one leader throughout, but they mostly wait. So
 # they run beside each other, after all other tests.

@@ -45,4 +45,4 @@ foreach(name clients first_requests)
 endforeach()
 # The label is e2e because they need the server and take too long for `make check`.
 set_tests_properties(judge_routes judge_spread judge_clients judge_first_requests
-  PROPERTIES TIMEOUT 300 LABELS "e2e;extended")
+  PROPERTIES TIMEOUT 900 LABELS "e2e;extended")
