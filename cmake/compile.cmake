@@ -10,6 +10,8 @@ target_compile_options(kvorum_options INTERFACE -ffp-contract=off)
 if(NOT CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64")
   # Bytes compare and widen as on x86-64. -Wpsabi only reports differences to g++ 10.
   target_compile_options(kvorum_options INTERFACE -fsigned-char -Wno-psabi)
+  # There g++ objects to the move of an absl::InlinedVector, which copies its unused places too.
+  target_compile_options(kvorum_options INTERFACE $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 endif()
 if(KVORUM_WERROR)
   target_compile_options(kvorum_options INTERFACE -Werror)
