@@ -27,11 +27,13 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   target_compile_options(kvorum_options INTERFACE -Wno-subobject-linkage)
   # The compiler collects its garbage less often.
   target_compile_options(kvorum_options INTERFACE --param=ggc-min-heapsize=524288)
+  # -O2 implies these. Without them, g++ rejects our precompiled headers at lower levels.
+  set(precompiles "$<NOT:$<BOOL:$<TARGET_PROPERTY:DISABLE_PRECOMPILE_HEADERS>>>")
   if(CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64")
-    # -O2 implies these. Without them, g++ rejects our precompiled headers at lower levels.
-    set(precompiles "$<NOT:$<BOOL:$<TARGET_PROPERTY:DISABLE_PRECOMPILE_HEADERS>>>")
     target_compile_options(kvorum_options INTERFACE
       $<${precompiles}:-munroll-only-small-loops> $<${precompiles}:-mvzeroupper>)
+  elseif(CMAKE_SYSTEM_PROCESSOR MATCHES "aarch64")
+    target_compile_options(kvorum_options INTERFACE $<${precompiles}:-mearly-ra=all>)
   endif()
 else()
   target_compile_options(kvorum_options INTERFACE -Wno-gnu-zero-variadic-macro-arguments -Wno-missing-designated-field-initializers)
