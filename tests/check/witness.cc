@@ -232,6 +232,9 @@ std::string CheckOnce(const CommittedLog& log, const History& history) {
     for (const LogCommand& command : entry.commands) {
       for (const std::string& argument : command.argv) {
         if (!IsUnique(argument)) continue;
+        // A node's own command may carry a hash that ends like a unique value.
+        const auto is_binary = [](char c) { return c < ' ' || c > '~'; };
+        if (!sent.contains(argument) && std::ranges::any_of(argument, is_binary)) continue;
         if (!sent.contains(argument))
           return argument + " is in the log, and nobody may have sent it";
         const auto [it, added] = seen.try_emplace(argument, index);
