@@ -64,9 +64,9 @@ Result<NamedConnections> ConnectToAllNodes(const ToolArguments& arguments) {
   NamedConnections all;
   if (!shards.ok()) {
     if (!AnswersOnlySomeCommands(shards.status().message())) return shards.status();
-    std::cerr << "warning: no node can list the members, so only the given ones get the command\n";
     for (const std::string& address : cluster.given())
       all.emplace_back(address, unchecked(address));
+    all.emplace_back("other nodes", Refusal("no node can list the members"));
     return all;
   }
   for (const ShardStatus& shard : shards.value()) {

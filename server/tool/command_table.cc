@@ -299,7 +299,8 @@ FROM_PASSWORD. The nodes need their own masterauth and tls-replication.
 For a Redis Cluster, name any of its nodes.
     --yes           do not ask before the cutover
     --compare KEYS  compare so many values in each database, or all; 100000 by default
-    --force         cut over although a shard is above its maxmemory
+    --force         cut over although a shard is above its maxmemory, or a
+                    missing permission prevents a check
 )"},
     {.command = "log",
      .forms = {{{ListCommands, kFiles, 1, "--match= --index= --history= "}}},

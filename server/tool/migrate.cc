@@ -100,7 +100,7 @@ class Migration {
   Status CheckMasters() {
     FunctionComparison functions;
     for (const MigrationEnd::Server& master : source_.servers()) {
-      if (Status status = CheckSource(source_.At(master)); !status.ok()) return status;
+      if (Status status = CheckSource(source_.At(master), forced_); !status.ok()) return status;
       if (from_cluster_) functions.Add(source_.At(master));
     }
     if (functions.AreEqual()) return Status::Ok();
@@ -230,7 +230,13 @@ class Migration {
       }
     }
     if (!status.message().starts_with("NOPERM")) return status;
-    std::cerr << "warning: cannot compare the values: " << status.message() << '\n';
+    const std::string text = "cannot compare the values: " + status.message();
+    if (!forced_) {
+      return {
+          StatusCode::kInvalid,
+          text + ". Kvorum keeps replicating from Redis. Grant that permission, or add --force"};
+    }
+    std::cerr << "warning: " << text << '\n';
     return Status::Ok();
   }
 

@@ -17,12 +17,13 @@ namespace {
 Status SourceRefusal(const std::string& why) { return {StatusCode::kInvalid, "the source " + why}; }
 
 // The pause would also hold Sentinel's messages. It would then promote a replica that takes writes.
-Status CheckForSentinel(RoutedClient& source) {
+Status CheckForSentinel(RoutedClient& source, bool is_forced) {
   const auto listeners = source.Demand(0, {{"PUBSUB", "NUMSUB", "__sentinel__:hello"}});
   if (!listeners.ok() || listeners.value().size() != 2) {
-    std::cerr << "warning: cannot check that no Sentinel watches the source: "
-              << listeners.status().message() << '\n';
-    return Status::Ok();
+    if (is_forced) return Status::Ok();
+    return SourceRefusal(
+        "may be watched by Sentinel, because PUBSUB NUMSUB fails: " + listeners.status().message() +
+        ". Allow that command, or add --force if it has no Sentinel");
   }
   if (listeners.value()[1] == "0") return Status::Ok();
   return SourceRefusal(
@@ -61,7 +62,7 @@ void FunctionComparison::Add(RoutedClient& server) {
   if (words.ok()) variants_.emplace(words.value().begin(), words.value().end());
 }
 
-Status CheckSource(RoutedClient& source) {
+Status CheckSource(RoutedClient& source, bool is_forced) {
   auto info = InfoOf(source);
   if (!info.ok()) return info.status();
   InfoFields& fields = info.value();
@@ -73,7 +74,8 @@ Status CheckSource(RoutedClient& source) {
         resp::ParseUnsigned(name.substr(2)).value_or(0) >= store::kDatabases)
       return SourceRefusal("has keys in " + name + ", and Kvorum has the databases 0 to 15");
   }
-  return fields["cluster_enabled"] == "1" ? CheckRedisCluster(source) : CheckForSentinel(source);
+  return fields["cluster_enabled"] == "1" ? CheckRedisCluster(source)
+                                          : CheckForSentinel(source, is_forced);
 }
 
 void WarnOfMissingFeatures(RoutedClient& source, RoutedClient& target) {

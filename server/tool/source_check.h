@@ -29,7 +29,7 @@ class FunctionComparison {
 };
 
 // An error if the migration would lose data. A check that the ACL user may not make is a warning.
-Status CheckSource(RoutedClient& source);
+Status CheckSource(RoutedClient& source, bool is_forced);
 // Prints the commands that the source's clients have used and Kvorum lacks.
 void WarnOfMissingFeatures(RoutedClient& source, RoutedClient& target);
 

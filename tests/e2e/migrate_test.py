@@ -140,9 +140,20 @@ class Migrate(unittest.TestCase):
         self.redis("ACL", "SETUSER", "mover", "on", ">secret", "+info", "+client")
         self.redis("SET", "a", 1)
         self.assertIn("TLS", self.migrate("--from-cacert", pem, "--from-sni", "other.example", code=1))
-        said = self.run_program(SCRIPT, self.source, self.target, MIGRATE_TOOL=str(TOOL),
-                                FROM_OPTIONS=f"-u rediss://mover:s%65cret@{self.source} --cacert {pem} --sni other")
-        self.assertIn("cannot compare the values", said)
+        environment = {"MIGRATE_TOOL": str(TOOL),
+                       "FROM_OPTIONS": f"-u rediss://mover:s%65cret@{self.source} --cacert {pem} --sni other"}
+        self.assertIn("PUBSUB NUMSUB fails", self.run_program(SCRIPT, self.source, self.target, code=1, **environment))
+        self.redis("ACL", "SETUSER", "mover", "+pubsub")
+        self.assertIn("cannot compare", self.run_program(SCRIPT, self.source, self.target, code=1, **environment))
+        self.redis("ACL", "SETUSER", "mover", "~*", "+@read", "+select")
+        self.assertIn("values are equal", self.run_program(SCRIPT, self.source, self.target, **environment))
+        self.assertEqual(self.client("INCR", "a"), 2)
+
+    def test_force_cuts_over_without_the_checks_that_the_user_may_not_run(self):
+        self.start()
+        self.redis("ACL", "SETUSER", "mover", "on", ">secret", "+info", "+client")
+        self.redis("SET", "a", 1)
+        self.assertIn("cannot compare", self.migrate("--from-user", "mover", "--force", FROM_PASSWORD="secret"))
         self.assertEqual(self.client("INCR", "a"), 2)
 
     def test_an_rdb_file_goes_into_a_running_cluster(self):
