@@ -196,8 +196,7 @@ def main() -> None:
         cluster.start_all()
         cluster.wait_for_leader(120)
         cluster.terminate_all()
-    with TlsCluster(arguments.server, options=(*options, "--proxy-role", "standalone",
-                                               "--proxy-all-events", "yes")) as cluster:
+    with TlsCluster(arguments.server, options=(*options, "--proxy-role", "standalone")) as cluster:
         train_deployed(cluster, arguments.seconds)
         cluster.terminate_all()
 

@@ -25,6 +25,7 @@
 
 #include <cstdint>
 #include <map>
+#include <ranges>
 #include <string>
 
 #include "base/ids.h"
@@ -54,6 +55,7 @@ class Acquaintances {
   [[nodiscard]] bool MetOthers(NodeId self) const {
     return met_.size() > (met_.contains(self) ? 1U : 0U);
   }
+  [[nodiscard]] auto ids() const { return std::views::keys(met_); }
   // 0: never met.
   [[nodiscard]] uint64_t KnownAs(NodeId node) const;
   // `incarnation` is the other node's; `knows_this_as` is the one that it knows this node by. A

@@ -50,7 +50,7 @@ GroupMetrics::GroupMetrics(const Node& node, metrics::Catalog& catalog) : node_(
               "refused with CROSSSLOT.",
               count.several_slots);
   catalog.Add("kvorum_whole_keyspace_commands_total",
-              "Requests on the proxy port that cover only one shard, or would fail with several: "
+              "Requests on the proxy port that fail with several shards: "
               "BCAST tracking, flushes, and whole-database commands in scripts and transactions.",
               count.whole_keyspace);
   catalog.Add("kvorum_cross_slot_scripts_total",

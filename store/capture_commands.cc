@@ -146,6 +146,7 @@ constexpr CommandRow kRows[] = {
      .route = Route::kRead,
      .flags = kFlagReadonly | kFlagsCapture,
      .keys = {},
+     .scope = Scope::kAllShards,
      .docs = {"Lists the capture rules.", "7.4.0", "stream", "O(N), for N rules."},
      .handler = Xcaptures,
      .reach = Reach::kAllKeys,

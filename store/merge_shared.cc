@@ -65,6 +65,7 @@ constexpr CommandRow kRows[] = {
      .route = Route::kWrite,
      .effect = Effect::kOwn,
      .flags = kFlagWrite | kFlagAdmin | kFlagLoading | kFlagChangesUsers,
+     .scope = Scope::kShard,
      .docs = {"Merges another shard's changes of users, functions and settings.", "7.2.0", "server",
               "O(N), for N changes."},
      .handler = MergeShared,

@@ -3,7 +3,7 @@ list(APPEND KVORUM_COMMON_NAMES Doctor Info MyId Nodes Replicas WriteEntry kFlag
 list(APPEND KVORUM_OVERLOADED_NAMES TextOf)
 kvorum_library(commands HEADERS kvorum_node_headers
   SOURCES
-    acl.cc backup.cc client.cc client_filter.cc cluster.cc config.cc connection.cc diagnosis.cc
+    acl.cc backup.cc client.cc client_control.cc client_filter.cc cluster.cc config.cc connection.cc diagnosis.cc
     digest.cc divide.cc events.cc families.cc hotkeys.cc info.cc introspection.cc join.cc
     leadership.cc membership.cc memory.cc monitor.cc pubsub.cc raft.cc replication.cc sentinel.cc server.cc
     shards.cc slot_stats.cc slowness.cc snapshots.cc tracking.cc transactions.cc wait.cc

@@ -4,18 +4,16 @@
 #include <algorithm>
 #include <vector>
 
+#include "server/commands/client_control.h"
 #include "server/commands/client_list.h"
 #include "server/commands/families.h"
 #include "server/commands/local_call.h"
 #include "server/commands/tracking.h"
-#include "server/node/session/pause.h"
 #include "server/node/session/sessions.h"
 #include "store/command/errors.h"
 
 namespace kvorum::server {
 namespace {
-
-constexpr int64_t kMostPauseMs = int64_t{365} * 24 * 3600 * 1000;
 
 void Id(LocalCall& call) { call.reply.Integer(static_cast<int64_t>(call.session.id)); }
 
@@ -52,22 +50,6 @@ void Capabilities(LocalCall& call) {
   call.reply.Ok();
 }
 
-void Unblock(LocalCall& call) {
-  const std::optional<int64_t> id = IntegerArgument(call, 2);
-  if (!id) return;
-  const bool error = call.argv.size() == 4 && resp::EqualsIgnoreCase(call.argv[3], "error");
-  if (call.argv.size() > 4 ||
-      (call.argv.size() == 4 && !error && !resp::EqualsIgnoreCase(call.argv[3], "timeout"))) {
-    return call.reply.Error("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
-  }
-  Session* const client = call.node.sessions().FindClient(static_cast<uint64_t>(*id));
-  if (client == nullptr) return call.reply.Integer(0);
-  std::string bytes;
-  resp::Reply reply(&bytes, client->protocol);
-  error ? reply.Error("UNBLOCKED client unblocked via CLIENT UNBLOCK") : reply.NullArray();
-  call.reply.Integer(call.node.Unblock(*client, bytes) ? 1 : 0);
-}
-
 // The new mode already decides whether the client sees the reply to this command.
 void ReplyCommand(LocalCall& call) {
   ReplyMode& mode = call.session.reply_mode;
@@ -95,27 +77,6 @@ void SetSwitch(LocalCall& call, bool Session::* field) {
 void NoEvict(LocalCall& call) { SetSwitch(call, &Session::no_evict); }
 void NoTouch(LocalCall& call) { SetSwitch(call, &Session::no_touch); }
 
-void PauseClients(LocalCall& call) {
-  const std::optional<int64_t> ms =
-      IntegerArgument(call, 2, "ERR timeout is not an integer or out of range");
-  if (!ms) return;
-  if (*ms < 0) return call.reply.Error("ERR timeout is negative");
-  if (*ms > INT64_MAX - call.node.now().wall_ms)
-    return call.reply.Error("ERR timeout is out of range");
-  if (call.argv.size() > 4) return store::ReplyWrongArity(call.row, call.reply);
-  const bool writes = call.argv.size() == 4 && resp::EqualsIgnoreCase(call.argv[3], "write");
-  if (call.argv.size() == 4 && !writes && !resp::EqualsIgnoreCase(call.argv[3], "all")) {
-    return call.reply.Error("ERR CLIENT PAUSE mode must be WRITE or ALL");
-  }
-  call.node.pause().Begin(call.node.now().boot_us + std::min(*ms, kMostPauseMs) * 1000, writes);
-  call.reply.Ok();
-}
-
-void Unpause(LocalCall& call) {
-  call.node.EndPause();
-  call.reply.Ok();
-}
-
 constexpr uint32_t kFlagsAdmin = kFlagsLocal | store::kFlagAdmin;
 
 constexpr std::string_view kKillSyntax =
@@ -133,18 +94,21 @@ constexpr CommandRow kSubcommands[] = {
     {.name = "client|id",
      .arity = 2,
      .flags = kFlagsLocal,
+     .scope = Scope::kConnection,
      .docs = {"Shows the id of this connection, which is unique in the cluster.", "5.0.0",
               "connection", "O(1)"},
      .local = Id},
     {.name = "client|getname",
      .arity = 2,
      .flags = kFlagsLocal,
+     .scope = Scope::kConnection,
      .docs = {"Shows the name that CLIENT SETNAME gave this connection.", "2.6.9", "connection",
               "O(1)"},
      .local = GetName},
     {.name = "client|setname",
      .arity = 3,
      .flags = kFlagsLocal | store::kFlagWhileJoining | store::kFlagImmediate,
+     .scope = Scope::kConnection,
      .docs = {"Names this connection for CLIENT LIST and SLOWLOG.", "2.6.9", "connection", "O(1)"},
      .syntax = "connection-name",
      .tips = "request_policy:all_nodes response_policy:all_succeeded",
@@ -152,6 +116,7 @@ constexpr CommandRow kSubcommands[] = {
     {.name = "client|setinfo",
      .arity = 4,
      .flags = kFlagsLocal | store::kFlagWhileJoining | store::kFlagImmediate,
+     .scope = Scope::kConnection,
      .docs = {"Records the name or version of the client library for CLIENT LIST.", "7.2.0",
               "connection", "O(1)"},
      .syntax = "<LIB-NAME libname | LIB-VER libver>",
@@ -160,6 +125,7 @@ constexpr CommandRow kSubcommands[] = {
     {.name = "client|capa",
      .arity = -3,
      .flags = kFlagsLocal | store::kFlagWhileJoining | store::kFlagImmediate,
+     .scope = Scope::kConnection,
      .docs = {"Records what the client library supports, for CLIENT LIST.", "8.0.0", "connection",
               "O(1)"},
      .syntax = "capability [capability ...]",
@@ -167,12 +133,14 @@ constexpr CommandRow kSubcommands[] = {
     {.name = "client|info",
      .arity = 2,
      .flags = kFlagsLocal,
+     .scope = Scope::kConnection,
      .docs = {"Shows this connection's line of CLIENT LIST.", "6.2.0", "connection", "O(1)"},
      .tips = "nondeterministic_output",
      .local = Info},
     {.name = "client|list",
      .arity = -2,
-     .flags = kFlagsAdmin | store::kFlagSurveys,
+     .flags = kFlagsAdmin,
+     .scope = Scope::kAllClients,
      .docs = {"Describes the connections, one per line.", "2.4.0", "connection",
               "O(C), for C connections."},
      .syntax = kFilterSyntax,
@@ -180,7 +148,8 @@ constexpr CommandRow kSubcommands[] = {
      .local = ListClients},
     {.name = "client|kill",
      .arity = -3,
-     .flags = kFlagsAdmin | store::kFlagSurveys,
+     .flags = kFlagsAdmin,
+     .scope = Scope::kAllClients,
      .docs = {"Disconnects the clients that match an address or all filters.", "2.4.0",
               "connection", "O(C), for C connections."},
      .syntax = kKillSyntax,
@@ -188,13 +157,15 @@ constexpr CommandRow kSubcommands[] = {
     {.name = "client|unblock",
      .arity = -3,
      .flags = kFlagsAdmin,
+     .scope = Scope::kAllClients,
      .docs = {"Ends another client's blocking command with a timeout or an error.", "5.0.0",
               "connection", "O(log C), for C blocked clients."},
      .syntax = "client-id [TIMEOUT | ERROR]",
-     .local = Unblock},
+     .local = UnblockClient},
     {.name = "client|reply",
      .arity = 3,
      .flags = kFlagsLocal | store::kFlagImmediate,
+     .scope = Scope::kConnection,
      .docs = {"Turns replies to this connection on or off, or skips the next one.", "3.2.0",
               "connection", "O(1)"},
      .syntax = "<ON | OFF | SKIP>",
@@ -202,6 +173,7 @@ constexpr CommandRow kSubcommands[] = {
     {.name = "client|no-evict",
      .arity = 3,
      .flags = kFlagsAdmin,
+     .scope = Scope::kConnection,
      .docs = {"Exempts this connection from maxmemory-clients, or ends the exemption.", "7.0.0",
               "connection", "O(1)"},
      .syntax = "<ON | OFF>",
@@ -209,6 +181,7 @@ constexpr CommandRow kSubcommands[] = {
     {.name = "client|no-touch",
      .arity = 3,
      .flags = kFlagsLocal,
+     .scope = Scope::kConnection,
      .docs = {"Keeps this connection's reads, except TOUCH, from protecting keys against eviction.",
               "7.2.0", "connection", "O(1)"},
      .syntax = "<ON | OFF>",
@@ -216,20 +189,23 @@ constexpr CommandRow kSubcommands[] = {
     {.name = "client|pause",
      .arity = -3,
      .flags = kFlagsAdmin,
-     .docs = {"Holds all commands, or only writes, of this node's clients for some milliseconds.",
-              "2.9.50", "connection", "O(1)"},
+     .scope = Scope::kAllClients,
+     .docs = {"Holds all commands, or only writes, of clients for some milliseconds.", "2.9.50",
+              "connection", "O(1)"},
      .syntax = "timeout [WRITE | ALL]",
      .local = PauseClients},
     {.name = "client|unpause",
      .arity = 2,
      .flags = kFlagsAdmin,
+     .scope = Scope::kAllClients,
      .docs = {"Ends CLIENT PAUSE early.", "6.2.0", "connection", "O(C), for C connections."},
-     .local = Unpause},
+     .local = UnpauseClients},
     // In its place in a pipeline: earlier writes must be applied first, or the client would be told
     // of them.
     {.name = "client|tracking",
      .arity = -3,
      .flags = kFlagsLocal,
+     .scope = Scope::kAllShards,
      .docs = {"Turns invalidation messages for a client-side cache on or off.", "6.0.0",
               "connection", "O(P), for P prefixes."},
      .syntax =
@@ -239,18 +215,21 @@ constexpr CommandRow kSubcommands[] = {
     {.name = "client|trackinginfo",
      .arity = 2,
      .flags = kFlagsLocal,
+     .scope = Scope::kConnection,
      .docs = {"Shows the CLIENT TRACKING options of this connection.", "6.2.0", "connection",
               "O(P), for P prefixes."},
      .local = TellTracking},
     {.name = "client|getredir",
      .arity = 2,
      .flags = kFlagsLocal,
+     .scope = Scope::kConnection,
      .docs = {"Shows the id of the client that gets this connection's invalidation messages.",
               "6.0.0", "connection", "O(1)"},
      .local = TellRedirection},
     {.name = "client|caching",
      .arity = 3,
      .flags = kFlagsLocal | store::kFlagImmediate,
+     .scope = Scope::kConnection,
      .docs = {"In OPTIN or OPTOUT mode, decides whether the next command's keys are tracked.",
               "6.0.0", "connection", "O(1)"},
      .syntax = "<YES | NO>",
@@ -258,6 +237,7 @@ constexpr CommandRow kSubcommands[] = {
     {.name = "client|help",
      .arity = 2,
      .flags = store::kFlagLoading | store::kFlagStale,
+     .scope = Scope::kConnection,
      .docs = {"Lists the subcommands.", "5.0.0", "connection", "O(1)"},
      .local = LocalHelp},
 };

@@ -104,7 +104,7 @@ ClientFilter::Test ClientFilter::TakeTest(std::string_view name, store::Options&
 }
 
 // The ids end at the first word that is no number.
-ClientFilter::Test ClientFilter::TakeIds(store::Options& options) const {
+ClientFilter::Test ClientFilter::TakeIds(store::Options& options) {
   const std::string_view error =
       kills_ ? "ERR client-id should be greater than 0" : "ERR Invalid client ID";
   absl::flat_hash_set<uint64_t> ids;
@@ -114,6 +114,7 @@ ClientFilter::Test ClientFilter::TakeIds(store::Options& options) const {
     ids.insert(static_cast<uint64_t>(id));
   } while (options.HasMore() && resp::ParseInteger(call_.argv[options.position()]));
   if (!kills_ && options.HasMore() && !options.HasMore(2)) options.Fail(error);
+  id_count_ = std::max(id_count_, std::ssize(ids));
   return [ids = std::move(ids)](const Session& session) { return ids.contains(session.id); };
 }
 

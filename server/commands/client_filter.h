@@ -25,10 +25,12 @@ class ClientFilter {
   [[nodiscard]] bool Matches(const Session& session) const;
   // `name` in lower case.
   [[nodiscard]] bool Has(const std::string& name) const { return tests_.contains(name); }
+  // Of the filter ID.
+  [[nodiscard]] int64_t id_count() const { return id_count_; }
 
  private:
   Test TakeTest(std::string_view name, store::Options& options);
-  Test TakeIds(store::Options& options) const;
+  Test TakeIds(store::Options& options);
   Test TakeSeconds(std::string_view name, Micros Session::* since, store::Options& options);
   Test TakeType(store::Options& options);
   Test TakeLetters(std::string_view name, store::Options& options);
@@ -38,6 +40,7 @@ class ClientFilter {
   bool kills_;
   bool skips_caller_;
   std::map<std::string, Test> tests_;  // by the filter's name, of which the last use counts
+  int64_t id_count_ = 0;
   std::string error_;
 };
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// CLIENT LIST and CLIENT KILL. With `proxy-role standalone`, they cover all nodes on a proxy port.
+// CLIENT LIST. On a proxy port, it lists the clients of all nodes that answer.
 #pragma once
 
 #include <string>
@@ -12,6 +12,5 @@ namespace kvorum::server {
 // With the end of its line.
 [[nodiscard]] std::string DescribeClient(const Node& node, const Session& session);
 void ListClients(LocalCall& call);
-void KillClients(LocalCall& call);
 
 }  // namespace kvorum::server

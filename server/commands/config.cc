@@ -2,6 +2,7 @@
 //
 // CONFIG. Most directives belong to one node. Those of the group (store/keyspace/settings.h) go
 // through the log, whichever node gets the command.
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -14,6 +15,7 @@
 #include "server/node/edits/file_edits.h"
 #include "server/node/session/sessions.h"
 #include "server/node/session/statistics.h"
+#include "server/node/topology/slot_ownership.h"
 #include "store/command/families.h"
 #include "store/command/opcode.h"
 
@@ -106,9 +108,7 @@ std::vector<std::string> GroupPart(const Config& changed, store::Argv argv, bool
 // Whether the password of `default` is a setting of the group. Behind a load balancer, a client
 // cannot choose the node whose password it changes.
 bool SharesPassword(const LocalCall& call) {
-  const Node& node = call.node;
-  if (call.node.access().table().exists()) return true;
-  return node.neighbours().HidesMembersFrom(call.session.kind);
+  return call.session.kind == PortKind::kProxy || call.node.access().table().exists();
 }
 
 // At the next start the old password would count again, or none.
@@ -166,6 +166,11 @@ void Set(LocalCall& call) {
   const bool shares_password = SharesPassword(call);
   std::vector<std::string> words = GroupPart(changed, call.argv, shares_password);
   if (!FitsFeatureLevel(call, words)) return;
+  // That confirms the sender's login, so that it outlives the old password.
+  const bool fans_out = call.node.ownership().IsSharded() && !call.in_transaction;
+  if (fans_out && !call.session.login.confirmed &&
+      std::ranges::contains(words, store::kRequirepass) && !IsAtReadPoint(call))
+    return;
   if (const std::string fault = RenewTls(call.node, changed, call.argv); !fault.empty()) {
     return call.reply.Error(fault);
   }
@@ -253,6 +258,7 @@ constexpr CommandRow kConfigRows[] = {
     {.name = "config|get",
      .arity = -3,
      .flags = kFlagsAdmin,
+     .scope = Scope::kNode,
      .docs = {"Shows the directives whose names match the patterns, with their values.", "2.0.0",
               "server", "O(N), for N directives."},
      .syntax = "parameter [parameter ...]",
@@ -260,6 +266,7 @@ constexpr CommandRow kConfigRows[] = {
     {.name = "config|set",
      .arity = -4,
      .flags = kFlagsAdmin,
+     .scope = Scope::kAllShards,
      .docs = {"Changes directives at runtime: shard-wide ones on all nodes, others on this node.",
               "2.0.0", "server", "O(N), for N directives."},
      .syntax = "parameter value [parameter value ...]",
@@ -271,6 +278,7 @@ constexpr CommandRow kConfigRows[] = {
     {.name = "config|resetstat",
      .arity = 2,
      .flags = kFlagsAdmin,
+     .scope = Scope::kNode,
      .docs = {"Sets this node's INFO counters to zero.", "2.0.0", "server",
               "O(N), for N commands."},
      .tips = "request_policy:all_nodes response_policy:all_succeeded",
@@ -278,6 +286,7 @@ constexpr CommandRow kConfigRows[] = {
     {.name = "config|rewrite",
      .arity = 2,
      .flags = kFlagsAdmin,
+     .scope = Scope::kNode,
      .docs = {"Writes the current settings into this node's configuration file.", "2.8.0", "server",
               "O(N), for a file of N lines."},
      .tips = "request_policy:all_nodes response_policy:all_succeeded",
@@ -285,6 +294,7 @@ constexpr CommandRow kConfigRows[] = {
     {.name = "config|help",
      .arity = 2,
      .flags = store::kFlagLoading | store::kFlagStale,
+     .scope = Scope::kConnection,
      .docs = {"Lists the subcommands.", "5.0.0", "server", "O(1)"},
      .local = LocalHelp},
 };

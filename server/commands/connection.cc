@@ -194,6 +194,8 @@ void Reset(LocalCall& call) {
   session.reply_mode = ReplyMode::kOn;
   call.next = next::Reply{.unmute = true};
   call.node.notifications().watchers().DiscardTransaction(session);
+  if (session.SubscriptionCount() > 0)
+    (void)call.node.notifications().subscribers().holds().TryHold(session);
   call.node.notifications().pubsub().UnsubscribeAll(session);
   call.node.notifications().tracking().Stop(session);
   call.node.notifications().monitors().Remove(session);
@@ -225,6 +227,7 @@ constexpr CommandRow kRows[] = {
     {.name = "ping",
      .arity = -1,
      .flags = store::kFlagFast | store::kFlagWhileSubscribed | store::kFlagImmediate,
+     .scope = Scope::kConnection,
      .docs = {"Replies with PONG, or with the message.", "1.0.0", "connection", "O(1)"},
      .syntax = "[message]",
      .tips = "request_policy:all_shards response_policy:all_succeeded",
@@ -232,6 +235,7 @@ constexpr CommandRow kRows[] = {
     {.name = "echo",
      .arity = 2,
      .flags = store::kFlagLoading | store::kFlagStale | store::kFlagFast | store::kFlagImmediate,
+     .scope = Scope::kConnection,
      .docs = {"Replies with the message.", "1.0.0", "connection",
               "O(N), for a message of N bytes."},
      .syntax = "message",
@@ -240,11 +244,13 @@ constexpr CommandRow kRows[] = {
      .arity = -1,
      .flags = kFlagsHandshake | store::kFlagEndsMulti | store::kFlagWhileSubscribed |
               store::kFlagImmediate,
+     .scope = Scope::kConnection,
      .docs = {"Replies with OK and disconnects.", "1.0.0", "connection", "O(1)"},
      .local = Quit},
     {.name = "auth",
      .arity = -2,
      .flags = kFlagsHandshake,
+     .scope = Scope::kConnection,
      .docs = {"Logs in as a user, or as default if only a password is given.", "1.0.0",
               "connection", "O(N), for a user with N passwords."},
      .syntax = "[username] password",
@@ -253,6 +259,7 @@ constexpr CommandRow kRows[] = {
     {.name = "hello",
      .arity = -1,
      .flags = kFlagsHandshake | store::kFlagNoMulti,
+     .scope = Scope::kConnection,
      .docs = {"Selects RESP2 or RESP3, optionally logs in, and describes the server.", "6.0.0",
               "connection", "O(1)"},
      .syntax = "[protover [AUTH username password] [SETNAME clientname]]",
@@ -261,6 +268,7 @@ constexpr CommandRow kRows[] = {
     {.name = "reset",
      .arity = 1,
      .flags = kFlagsHandshake | store::kFlagEndsMulti | store::kFlagWhileSubscribed,
+     .scope = Scope::kConnection,
      .docs = {"Puts this connection back into the state of a new one.", "6.2.0", "connection",
               "O(N), for N subscriptions and watched keys."},
      .local = Reset},
@@ -268,6 +276,7 @@ constexpr CommandRow kRows[] = {
      .arity = 2,
      .flags = store::kFlagLoading | store::kFlagStale | store::kFlagFast |
               store::kFlagWhileJoining | store::kFlagImmediate,
+     .scope = Scope::kConnection,
      .docs = {"Switches this connection to another database.", "1.0.0", "connection", "O(1)"},
      .syntax = "index",
      .local = Select,

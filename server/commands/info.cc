@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <charconv>
 #include <filesystem>
+#include <format>
 #include <numeric>
 
 #include "metrics/process.h"
@@ -27,6 +28,7 @@
 #include "server/node/redis_sync/replica_links.h"
 #include "server/node/session/sessions.h"
 #include "server/node/session/statistics.h"
+#include "server/node/topology/key_counts.h"
 #include "server/node/topology/slot_ownership.h"
 #include "store/search/status.h"
 
@@ -475,15 +477,14 @@ void Cluster(const Scene& scene, Lines& lines) {
 }
 
 void Keyspace(const Scene& scene, Lines& lines) {
-  const store::Machine& machine = scene.node.machine();
-  for (int number = 0; number < store::kDatabases; ++number) {
-    const size_t keys = machine.KeyCount(number);
-    if (keys == 0) continue;
-    lines.Add("db" + std::to_string(number),
-              "keys=" + std::to_string(keys) +
-                  ",expires=" + std::to_string(machine.ExpiryCount(number)) +
-                  ",avg_ttl=" + std::to_string(machine.AverageTtl(number)) +
-                  ",subexpiry=" + std::to_string(machine.FieldExpiryCount(number)));
+  const std::expected<KeyCounts, SlotSet> counts =
+      scene.kind == PortKind::kProxy ? KeyCountsOfCluster(scene.node.machine(), scene.node.groups())
+                                     : OwnKeyCounts(scene.node.machine());
+  if (!counts) return lines.Add("missing_slots", counts.error().Text());
+  for (const KeyCounts::Database& database : counts->databases) {
+    lines.Add(std::format("db{}", database.number),
+              std::format("keys={},expires={},avg_ttl={},subexpiry={}", database.keys,
+                          database.with_ttl, database.average_ttl_ms, database.with_field_ttls));
   }
 }
 

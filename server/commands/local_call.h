@@ -24,6 +24,7 @@ namespace kvorum::server {
 
 using store::CommandRow;
 using store::LocalCall;
+using store::Scope;
 
 // Most of these commands may be sent at any time, but not from a script.
 inline constexpr uint32_t kFlagsLocal =

@@ -113,6 +113,7 @@ constexpr CommandRow kRows[] = {
               store::kFlagMayReplicate | store::kFlagAnySlot | store::kAclDangerous,
      .key_use = {store::kKeyRw | store::kKeyAccess | store::kKeyDelete},
      .find_keys = FindMigrateKeys,
+     .scope = Scope::kKeys,
      .docs = {"Moves or copies keys to a server outside of this cluster.", "2.6.0", "generic",
               "That of DUMP and DEL here, and of RESTORE at the target."},
      .syntax = "host port key destination-db timeout [COPY] [REPLACE] "

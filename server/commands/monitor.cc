@@ -20,6 +20,7 @@ constexpr CommandRow kRows[] = {
     {.name = "monitor",
      .arity = 1,
      .flags = kFlagsLocal | store::kFlagAdmin,
+     .scope = Scope::kNode,
      .docs = {"Streams every command of this node's clients to this connection.", "1.0.0", "server",
               "O(1)"},
      .local = Monitor},

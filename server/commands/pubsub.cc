@@ -7,7 +7,6 @@
 #include "server/commands/families.h"
 #include "server/commands/local_call.h"
 #include "server/node/push/notifications.h"
-#include "server/node/session/split_risks.h"
 #include "store/command/pubsub_replies.h"
 
 namespace kvorum::server {
@@ -24,13 +23,21 @@ int64_t CountFor(const Session& session, Subject subject) {
                                                                 : all[0].size() + all[1].size());
 }
 
-// These replies are messages, so CLIENT REPLY OFF does not hold them back.
+// False: the command runs again later. Its replies are messages, so CLIENT REPLY OFF does not hold
+// them back.
+bool MayChangeSubscriptions(LocalCall& call) {
+  SubscriptionHolds& holds = call.node.notifications().subscribers().holds();
+  if (!holds.TryHold(call.session) && !call.in_transaction) {
+    call.next = next::Again{Stall::kCounts};
+    return false;
+  }
+  call.next = next::Reply{.unmute = true};
+  return true;
+}
+
 template <Subject kSubject>
 void Subscribe(LocalCall& call) {
-  call.next = next::Reply{.unmute = true};
-  const bool misses_events =
-      call.session.event_subscriptions == 0 && !call.node.config().proxy_all_events &&
-      call.node.machine().settings().Get(store::Setting::kNotifyKeyspaceEvents) != 0;
+  if (!MayChangeSubscriptions(call)) return;
   for (const std::string_view name : call.argv.subspan(1)) {
     call.node.notifications().pubsub().Subscribe(call.session, kSubject, name, call.node.now());
     call.reply.Push(3);
@@ -38,13 +45,11 @@ void Subscribe(LocalCall& call) {
     call.reply.Bulk(name);
     call.reply.Integer(CountFor(call.session, kSubject));
   }
-  if (misses_events && call.session.event_subscriptions > 0)
-    call.node.split_risks().Note(SplitRisks::Kind::kKeyspaceEvents, "subscribe", &call.session);
 }
 
 template <Subject kSubject>
 void Unsubscribe(LocalCall& call) {
-  call.next = next::Reply{.unmute = true};
+  if (!MayChangeSubscriptions(call)) return;
   const auto& own = call.session.subscriptions[static_cast<size_t>(kSubject)];
   std::vector<std::string> names(call.argv.begin() + 1, call.argv.end());
   if (names.empty()) names.assign(own.begin(), own.end());
@@ -101,23 +106,27 @@ constexpr CommandRow kSubcommands[] = {
     {.name = "pubsub|channels",
      .arity = -2,
      .flags = kFlags,
+     .scope = Scope::kAllSubscribers,
      .docs = {"Lists the channels with a subscriber.", "2.8.0", "pubsub", "O(N), for N channels."},
      .syntax = "[pattern]",
      .local = Inspect},
     {.name = "pubsub|numpat",
      .arity = 2,
      .flags = kFlags,
+     .scope = Scope::kAllSubscribers,
      .docs = {"Counts the distinct patterns subscribed to.", "2.8.0", "pubsub", "O(1)"},
      .local = Inspect},
     {.name = "pubsub|numsub",
      .arity = -2,
      .flags = kFlags,
+     .scope = Scope::kAllSubscribers,
      .docs = {"Counts the subscribers of each channel.", "2.8.0", "pubsub", "O(1) per argument."},
      .syntax = "[channel [channel ...]]",
      .local = Inspect},
     {.name = "pubsub|shardchannels",
      .arity = -2,
      .flags = kFlags,
+     .scope = Scope::kAllSubscribers,
      .docs = {"Lists the shard channels with a subscriber.", "7.0.0", "pubsub",
               "O(N), for N shard channels."},
      .syntax = "[pattern]",
@@ -125,6 +134,7 @@ constexpr CommandRow kSubcommands[] = {
     {.name = "pubsub|shardnumsub",
      .arity = -2,
      .flags = kFlags,
+     .scope = Scope::kAllSubscribers,
      .docs = {"Counts the subscribers of each shard channel.", "7.0.0", "pubsub",
               "O(1) per argument."},
      .syntax = "[shardchannel [shardchannel ...]]",
@@ -132,6 +142,7 @@ constexpr CommandRow kSubcommands[] = {
     {.name = "pubsub|help",
      .arity = 2,
      .flags = kFlags,
+     .scope = Scope::kConnection,
      .docs = {"Lists the subcommands.", "6.2.0", "pubsub", "O(1)"},
      .local = LocalHelp},
 };
@@ -141,6 +152,7 @@ constexpr CommandRow kRows[] = {
     {.name = "subscribe",
      .arity = -2,
      .flags = kFlagsSubscribing,
+     .scope = Scope::kAllSubscribers,
      .docs = {"Starts receiving the messages of channels.", "2.0.0", "pubsub",
               "O(1) per argument."},
      .syntax = "channel [channel ...]",
@@ -149,6 +161,7 @@ constexpr CommandRow kRows[] = {
     {.name = "unsubscribe",
      .arity = -1,
      .flags = kFlagsSubscribing,
+     .scope = Scope::kAllSubscribers,
      .docs = {"Stops receiving the messages of the named channels, or of all.", "2.0.0", "pubsub",
               "O(1) per channel."},
      .syntax = "[channel [channel ...]]",
@@ -156,6 +169,7 @@ constexpr CommandRow kRows[] = {
     {.name = "psubscribe",
      .arity = -2,
      .flags = kFlagsSubscribing,
+     .scope = Scope::kAllSubscribers,
      .docs = {"Starts receiving the messages of all channels that match the patterns.", "2.0.0",
               "pubsub", "O(1) per argument."},
      .syntax = "pattern [pattern ...]",
@@ -164,6 +178,7 @@ constexpr CommandRow kRows[] = {
     {.name = "punsubscribe",
      .arity = -1,
      .flags = kFlagsSubscribing,
+     .scope = Scope::kAllSubscribers,
      .docs = {"Ends the named pattern subscriptions, or all.", "2.0.0", "pubsub",
               "O(1) per pattern."},
      .syntax = "[pattern [pattern ...]]",
@@ -191,6 +206,7 @@ constexpr CommandRow kRows[] = {
     {.name = "publish",
      .arity = 3,
      .flags = kFlags | store::kFlagFast | store::kFlagMayReplicate | store::kFlagDeferred,
+     .scope = Scope::kAllSubscribers,
      .docs = {"Sends a message to a channel's subscribers on all nodes, without storing it.",
               "2.0.0", "pubsub", "O(S + P + N), for S subscribers, P patterns and N nodes."},
      .syntax = "channel message",

@@ -20,15 +20,14 @@ void BecomeReplica(LocalCall& call, std::optional<ReplicaLinks::Place> place) {
       call.node.notifications().monitors().Has(session)) {
     return call.reply.Error("ERR a replica needs a connection of its own");
   }
-  // Such a client takes the file for a backup of all that it sees on this port.
-  if (session.IsStandalone() && session.replica.rdb_only && !session.replica.functions_only) {
+  // Such a client takes what it gets for a copy of all that it sees on this port.
+  if (session.IsStandalone() && !(session.replica.rdb_only && session.replica.functions_only)) {
     if (call.node.ownership().HasOtherShards()) {
       return call.reply.Error(
-          "ERR this file would have the keys of only one shard: use kvorum-tool backup "
-          "--all-shards, "
-          "or redis-cli --cluster backup with a node's own port");
+          "ERR this copy would have the keys of only one shard: use kvorum-tool backup "
+          "--all-shards, or the cluster port of each shard");
     }
-    call.node.split_risks().Note(SplitRisks::Kind::kOneShardOnly, "redis-cli --rdb", &session);
+    call.node.split_risks().Note(SplitRisks::Kind::kOneShardOnly, call.row.name, &session);
   }
   // At a read point this node has every byte that another node may have sent to the replica.
   if (!IsAtReadPoint(call)) {
@@ -104,6 +103,7 @@ constexpr CommandRow kRows[] = {
     {.name = "psync",
      .arity = -3,
      .flags = kFlagsSync,
+     .scope = Scope::kOnlyShard,
      .docs = {"Streams changes to a Redis replica from an offset, after a full sync if necessary.",
               "2.8.0", "server", "O(N), for N keys in a full sync."},
      .syntax = "replicationid offset",
@@ -112,6 +112,7 @@ constexpr CommandRow kRows[] = {
     {.name = "sync",
      .arity = 1,
      .flags = kFlagsSync,
+     .scope = Scope::kOnlyShard,
      .docs = {"Sends a Redis replica a full sync, and then all changes.", "1.0.0", "server",
               "O(N), for N keys."},
      .local = Sync,
@@ -119,6 +120,7 @@ constexpr CommandRow kRows[] = {
     {.name = "replconf",
      .arity = -1,
      .flags = kFlagsLocal | store::kFlagAdmin | store::kFlagNoMulti | store::kFlagPolled,
+     .scope = Scope::kConnection,
      .docs = {"Lets a Redis replica report its port, capabilities and offset.", "3.0.0", "server",
               "O(1)"},
      .syntax = "[option value [option value ...]]",

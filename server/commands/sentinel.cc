@@ -13,6 +13,7 @@
 // unknown one. Accepting any name would not help everybody: redis-py asks for all masters and looks
 // for its name among them.
 #include <algorithm>
+#include <ranges>
 #include <string>
 #include <utility>
 #include <vector>
@@ -59,12 +60,32 @@ bool IsOurs(const LocalCall& call, std::string_view name) {
   return name == call.node.config().sentinel_master_name;
 }
 
-std::vector<NodeId> MembersBut(const Node& node, NodeId one) {
-  std::vector<NodeId> members;
-  for (const NodeId id : node.member().core().configuration().Members()) {
-    if (id != one) members.push_back(id);
+// The shard to which this node sends its Sentinel clients.
+struct NamedShard {
+  NodeId master;  // 0: none is known
+  bool is_led = false;
+  std::vector<NodeId> members{};
+
+  [[nodiscard]] std::vector<NodeId> MembersBut(NodeId one) const {
+    std::vector<NodeId> others = members;
+    std::erase(others, one);
+    return others;
   }
-  return members;
+};
+
+NamedShard NamedShardOf(const Node& node) {
+  if (!node.neighbours().IsShardClosed()) {
+    const raft::Core& core = node.member().core();
+    return {node.leader_watch().NamedLeader(), core.leader() != NodeId(),
+            std::ranges::to<std::vector>(core.configuration().Members())};
+  }
+  const ShardMapCache& groups = node.groups();
+  for (const auto& [branch, record] : groups.records()) {
+    if (branch != groups.branch() && !record.slots.empty() && groups.IsUp(record))
+      return {groups.MasterOf(record), true,
+              std::ranges::to<std::vector>(std::views::keys(record.members))};
+  }
+  return {};
 }
 
 // The fields that all kinds of instances have.
@@ -88,14 +109,12 @@ SentinelFields FieldsOf(const LocalCall& call, NodeId id, std::string name, std:
   return fields;
 }
 
-void WriteMaster(LocalCall& call) {
+void WriteMaster(LocalCall& call, const NamedShard& shard) {
   const Node& node = call.node;
   const raft::Core& core = node.member().core();
-  const bool led = core.leader() != NodeId();
-  SentinelFields fields =
-      FieldsOf(call, node.leader_watch().NamedLeader(), node.config().sentinel_master_name,
-               led ? "master" : "s_down,o_down,master");
-  const auto members = static_cast<int64_t>(core.configuration().Members().size());
+  SentinelFields fields = FieldsOf(call, shard.master, node.config().sentinel_master_name,
+                                   shard.is_led ? "master" : "s_down,o_down,master");
+  const auto members = std::ssize(shard.members);
   fields.Add("info-refresh", 0);
   fields.Add("role-reported", "master");
   fields.Add("role-reported-time", 0);
@@ -109,16 +128,16 @@ void WriteMaster(LocalCall& call) {
 }
 
 void Masters(LocalCall& call) {
-  const bool known = call.node.leader_watch().NamedLeader() != NodeId();
+  const NamedShard shard = NamedShardOf(call.node);
+  const bool known = shard.master != NodeId();
   call.reply.Array(known ? 1 : 0);
-  if (known) WriteMaster(call);
+  if (known) WriteMaster(call, shard);
 }
 
 void Master(LocalCall& call) {
-  if (!IsOurs(call, call.argv[2]) || call.node.leader_watch().NamedLeader() == NodeId()) {
-    return call.reply.Error(kErrName);
-  }
-  WriteMaster(call);
+  const NamedShard shard = NamedShardOf(call.node);
+  if (!IsOurs(call, call.argv[2]) || shard.master == NodeId()) return call.reply.Error(kErrName);
+  WriteMaster(call, shard);
 }
 
 void GetMasterAddress(LocalCall& call) {
@@ -127,7 +146,7 @@ void GetMasterAddress(LocalCall& call) {
   // Lettuce never asks another one. But any proxy port on the majority's side can serve it.
   const bool guesses = watch.cut_off() && call.node.config().proxy_role != ProxyRole::kLeader &&
                        call.node.neighbours().Retired().empty();
-  const NodeId leader = guesses ? watch.GuessServingNode() : watch.NamedLeader();
+  const NodeId leader = guesses ? watch.GuessServingNode() : NamedShardOf(call.node).master;
   if (!IsOurs(call, call.argv[2]) || leader == NodeId()) return call.reply.NullArray();
   const Address address = AddressFor(call, leader);
   call.reply.Array(2);
@@ -139,8 +158,9 @@ void Replicas(LocalCall& call) {
   const Node& node = call.node;
   if (!IsOurs(call, call.argv[2])) return call.reply.Error(kErrName);
   const raft::Core& core = node.member().core();
-  const Address master = AddressFor(call, node.leader_watch().NamedLeader());
-  const std::vector<NodeId> replicas = MembersBut(node, node.leader_watch().NamedLeader());
+  const NamedShard shard = NamedShardOf(node);
+  const Address master = AddressFor(call, shard.master);
+  const std::vector<NodeId> replicas = shard.MembersBut(shard.master);
   call.reply.Array(replicas.size());
   for (const NodeId id : replicas) {
     const bool linked = node.liveness().IsLinked(id);
@@ -166,7 +186,7 @@ void Replicas(LocalCall& call) {
 void Sentinels(LocalCall& call) {
   const Node& node = call.node;
   if (!IsOurs(call, call.argv[2])) return call.reply.Error(kErrName);
-  const std::vector<NodeId> others = MembersBut(node, node.config().node_id);
+  const std::vector<NodeId> others = NamedShardOf(node).MembersBut(node.config().node_id);
   call.reply.Array(others.size());
   for (const NodeId id : others) {
     const char* const flags =
@@ -197,7 +217,11 @@ void CheckQuorum(LocalCall& call) {
 }
 
 void SentinelFailover(LocalCall& call) {
-  IsOurs(call, call.argv[2]) ? FailOverToAnyNode(call) : call.reply.Error(kErrName);
+  if (!IsOurs(call, call.argv[2])) return call.reply.Error(kErrName);
+  // It would move another leadership than the one that this node names.
+  if (call.node.neighbours().IsShardClosed())
+    return call.reply.Error(call.node.neighbours().Retired());
+  FailOverToAnyNode(call);
 }
 
 void MyId(LocalCall& call) {
@@ -212,6 +236,7 @@ constexpr CommandRow kSubcommands[] = {
     {.name = "sentinel|ckquorum",
      .arity = 3,
      .flags = kFlagsQuery,
+     .scope = Scope::kShard,
      .docs = {"Checks whether a majority of the shard's voters is reachable.", "2.8.4", "sentinel",
               "O(N), for N nodes."},
      .syntax = "master-name",
@@ -219,6 +244,7 @@ constexpr CommandRow kSubcommands[] = {
     {.name = "sentinel|failover",
      .arity = 3,
      .flags = kFlags | store::kFlagBlocking | store::kFlagNoMulti,
+     .scope = Scope::kShard,
      .docs = {"Transfers the shard's leadership to a follower, and waits for it.", "2.8.4",
               "sentinel", "O(1)"},
      .syntax = "master-name",
@@ -226,18 +252,21 @@ constexpr CommandRow kSubcommands[] = {
     {.name = "sentinel|get-primary-addr-by-name",
      .arity = 3,
      .flags = kFlagsQuery,
+     .scope = Scope::kShard,
      .docs = {"Valkey's name of SENTINEL GET-MASTER-ADDR-BY-NAME.", "8.0.0", "sentinel", "O(1)"},
      .syntax = "primary-name",
      .local = GetMasterAddress},
     {.name = "sentinel|get-master-addr-by-name",
      .arity = 3,
      .flags = kFlagsQuery,
+     .scope = Scope::kShard,
      .docs = {"Shows the host and proxy port of the leader.", "2.8.4", "sentinel", "O(1)"},
      .syntax = "master-name",
      .local = GetMasterAddress},
     {.name = "sentinel|master",
      .arity = 3,
      .flags = kFlagsQuery,
+     .scope = Scope::kShard,
      .docs = {"Describes the leader as a Sentinel describes a master.", "2.8.4", "sentinel",
               "O(1)"},
      .syntax = "master-name",
@@ -245,16 +274,19 @@ constexpr CommandRow kSubcommands[] = {
     {.name = "sentinel|masters",
      .arity = 2,
      .flags = kFlagsQuery,
+     .scope = Scope::kShard,
      .docs = {"Like SENTINEL MASTER, as a list of one.", "2.8.4", "sentinel", "O(1)"},
      .local = Masters},
     {.name = "sentinel|myid",
      .arity = 2,
      .flags = kFlagsQuery,
+     .scope = Scope::kShard,
      .docs = {"Shows this node's id as a sentinel.", "6.2.0", "sentinel", "O(1)"},
      .local = MyId},
     {.name = "sentinel|replicas",
      .arity = 3,
      .flags = kFlagsQuery,
+     .scope = Scope::kShard,
      .docs = {"Describes the followers as a Sentinel describes replicas.", "5.0.0", "sentinel",
               "O(N), for N nodes."},
      .syntax = "master-name",
@@ -262,6 +294,7 @@ constexpr CommandRow kSubcommands[] = {
     {.name = "sentinel|sentinels",
      .arity = 3,
      .flags = kFlagsQuery,
+     .scope = Scope::kShard,
      .docs = {"Describes the shard's other nodes as sentinels.", "2.8.4", "sentinel",
               "O(N), for N nodes."},
      .syntax = "master-name",
@@ -269,12 +302,14 @@ constexpr CommandRow kSubcommands[] = {
     {.name = "sentinel|slaves",
      .arity = 3,
      .flags = kFlagsQuery,
+     .scope = Scope::kShard,
      .docs = {"An older name of SENTINEL REPLICAS.", "2.8.0", "sentinel", "O(N), for N nodes."},
      .syntax = "master-name",
      .local = Replicas},
     {.name = "sentinel|help",
      .arity = 2,
      .flags = kFlagsQuery,
+     .scope = Scope::kConnection,
      .docs = {"Lists the subcommands.", "6.2.0", "sentinel", "O(1)"},
      .local = LocalHelp},
 };

@@ -7,11 +7,12 @@
 #include "server/config/limits.h"
 #include "server/node/push/notifications.h"
 #include "server/node/push/tracking.h"
-#include "server/node/session/one_server.h"
+#include "server/node/session/client_tracking.h"
 #include "server/node/session/sessions.h"
 #include "server/node/session/split_risks.h"
 #include "server/node/topology/slot_ownership.h"
 #include "store/command/options.h"
+#include "store/command/shard_scope.h"
 
 namespace kvorum::server {
 namespace {
@@ -139,8 +140,8 @@ void TrackClient(LocalCall& call) {
   if (asked.broadcast && asked.prefixes.empty())
     asked.prefixes.emplace_back();  // an empty prefix: all keys
   asked.tracking.prefixes.insert(asked.prefixes.begin(), asked.prefixes.end());
-  if (ExpectsOneServer(call.node.config(), call.session) &&
-      TracksOtherShards(asked.tracking, call.node.ownership().own_shard()))
+  if (call.session.IsStandalone() &&
+      !store::OwnsPrefixes(call.node.ownership().own_shard(), asked.tracking.prefixes))
     return call.reply.Error(kErrPartialBroadcast);
   if (asked.broadcast && call.session.IsStandalone())
     call.node.split_risks().Note(SplitRisks::Kind::kBroadcastTracking, call.row.name,

@@ -4,13 +4,16 @@
 // wait for more copies.
 #include <algorithm>
 #include <limits>
+#include <memory>
 
+#include "resp/reply_reader.h"
 #include "server/commands/families.h"
 #include "server/commands/local_call.h"
 #include "server/config/limits.h"
 #include "server/node/cluster/leader_watch.h"
 #include "server/node/cluster/neighbours.h"
 #include "server/node/execute/wait_list.h"
+#include "server/node/session/inner_clients.h"
 
 namespace kvorum::server {
 namespace {
@@ -63,11 +66,47 @@ void AskLeader(LocalCall& call, Micros deadline) {
   call.next = next::AtLeader{std::move(argv)};
 }
 
+// Each shard with a write of the client waits for the end of its log. The reply is the least
+// count, and a shard that does not answer in time counts 0.
+void AskShards(LocalCall& call, size_t wanted, Micros deadline, bool array) {
+  constexpr Micros kAnswerUs = 1'000'000;
+  Session& session = call.session;
+  const ShardMapCache& groups = call.node.groups();
+  if (session.last_write != Index()) session.across.written.insert(groups.branch());
+  const OwnedRequest request{.argv = {call.argv.begin(), call.argv.end()}};
+  const auto asked = std::make_shared<std::vector<InnerClients::Handle>>();
+  for (const Branch shard : session.across.written)
+    asked->push_back(call.node.inner_clients().Ask(session.login, shard, request));
+  const auto check = [asked, &session, wanted, array](resp::Reply& reply, bool last) {
+    size_t least = SIZE_MAX;
+    for (const InnerClients::Handle& shard : *asked) {
+      if (shard->output.empty() && !last) return Wait::Answer::kNotYet;
+      if (shard->output.starts_with('-')) return reply.Raw(shard->output), Wait::Answer::kReplied;
+      const std::vector<std::string> counts = resp::ValuesIn(shard->output);
+      least = std::min(least, counts.empty() ? 0 : resp::ParseUnsigned(counts.back()).value_or(0));
+    }
+    if (least >= wanted) session.across.written.clear();
+    ReplyWith(least, array, reply);
+    return Wait::Answer::kReplied;
+  };
+  call.node.waits().Begin(
+      call, deadline == 0 ? 0 : deadline + std::min(kAnswerUs, INT64_MAX - deadline), check);
+}
+
 void WaitFor(LocalCall& call, size_t wanted, Micros deadline, bool array) {
   Session& session = call.session;
+  absl::erase_if(session.across.written,
+                 [&](Branch shard) { return !call.node.groups().records().contains(shard); });
+  if (session.IsStandalone() && !session.across.written.empty()) {
+    return call.in_transaction ? ReplyWith(0, array, call.reply)
+                               : AskShards(call, wanted, deadline, array);
+  }
   deadline = session.retries.Deadline(call.sequence).value_or(deadline);
   session.retries.SetDeadline(call.sequence, deadline);
   const raft::Core& core = call.node.member().core();
+  // This session stands for a client whose writes it may not have seen.
+  if (core.IsLeader() && !IsOwnClient(session.source) && session.last_write == Index())
+    session.last_write = core.log().last_index();
   const size_t have = FollowersAt(core, session.last_write);
   const bool expired = deadline != 0 && call.node.now().boot_us >= deadline;
   const bool patient = !expired && !call.in_transaction && !call.node.leader_watch().cut_off();
@@ -118,6 +157,7 @@ constexpr CommandRow kRows[] = {
     {.name = "wait",
      .arity = 3,
      .flags = store::kFlagBlocking,
+     .scope = Scope::kAllShards,
      .docs = {"Waits until that many followers have the connection's writes, or for the timeout.",
               "3.0.0", "connection", "O(N), for N nodes."},
      .syntax = "numreplicas timeout:integer",
@@ -126,6 +166,7 @@ constexpr CommandRow kRows[] = {
     {.name = "waitaof",
      .arity = 4,
      .flags = store::kFlagBlocking | store::kFlagNoScript,
+     .scope = Scope::kAllShards,
      .docs = {"Waits until this node and that many followers have the connection's writes on disk.",
               "7.2.0", "connection", "O(N), for N nodes."},
      .syntax = "numlocal numreplicas timeout:integer",

@@ -83,7 +83,6 @@ struct Config {
   bool proxy_split_commands = false;
   bool proxy_split_transactions = false;
   bool proxy_parallel_pipelines = false;
-  bool proxy_all_events = false;
   uint32_t division_timeout_ms = 2'000;
 
   // sockets
@@ -117,9 +116,11 @@ struct Config {
   std::string cluster_announce_ip;
   uint16_t cluster_announce_port = 0;
   uint16_t announce_proxy_port = 0;
-  uint16_t sentinel_port = 0;                    // 0: off
-  std::string unixsocket;                        // empty: none
-  uint32_t unixsocketperm = 0;                   // its mode; 0: as the umask makes it
+  uint16_t sentinel_port = 0;   // 0: off
+  std::string unixsocket;       // empty: none
+  uint32_t unixsocketperm = 0;  // its mode; 0: as the umask makes it
+  std::string unixsocketgroup;  // empty: that of the process
+  uint32_t unixsocket_gid = 0;
   std::vector<std::string> proxy_protocol_from;  // networks
   ProxyRole proxy_role = ProxyRole::kAny;
   std::string sentinel_master_name = "mymaster";
@@ -150,6 +151,7 @@ struct Config {
 
   // data of Redis
   std::string import_path;         // empty: no files to import
+  bool import_is_found = false;    // in `dir`, and not given (server/config/old_data.h)
   std::optional<bool> appendonly;  // as given: it says which of Redis's files has the data
   std::string masteruser;
   std::string masterauth;
@@ -183,6 +185,8 @@ struct Config {
   bool lease_reads = true;  // read-mode lease|quorum
   uint32_t election_park_timeout_ms = 5'000;
   uint32_t indoubt_timeout_ms = 5'000;
+  uint32_t min_replicas = 0;  // min-replicas-to-write
+  uint32_t min_replicas_lag_s = 10;
   uint16_t feature_level_max = 0;  // 0: what this release can
 
   // disk

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/config/directives.h"
 
-#include <sys/un.h>
-
 #include <algorithm>
 #include <array>
 #include <charconv>
@@ -20,6 +18,7 @@
 #include "server/config/first_groups.h"
 #include "server/config/peer_trust.h"
 #include "server/config/secrets.h"
+#include "server/config/unix_socket.h"
 #include "store/keyspace/group_state.h"
 #include "store/keyspace/limits.h"
 
@@ -149,29 +148,6 @@ std::string SetMetricsPage(Config& config, Words words) {
 }
 std::string GetMetricsPage(const Config& config) {
   return !config.metrics_page ? "auto" : *config.metrics_page ? "yes" : "no";
-}
-
-std::string SetUnixSocket(Config& config, Words words) {
-  if (words[0].size() >= sizeof(sockaddr_un::sun_path)) return "argument is too long for a socket";
-  config.unixsocket = words[0];
-  return {};
-}
-
-std::string SetUnixSocketRights(Config& config, Words words) {
-  constexpr uint32_t kAllRights = 0777;
-  const char* end = words[0].data() + words[0].size();
-  uint32_t rights = 0;
-  const auto [stop, error] = std::from_chars(words[0].data(), end, rights, 8);
-  if (words[0].empty() || error != std::errc() || stop != end || rights > kAllRights) {
-    return "argument must be an octal number between 0 and 777";
-  }
-  config.unixsocketperm = rights;
-  return {};
-}
-std::string GetUnixSocketRights(const Config& config) {
-  std::array<char, 8> text{};
-  const auto written = std::to_chars(text.begin(), text.end(), config.unixsocketperm, 8);
-  return {text.begin(), written.ptr};
 }
 
 // "900 1 300 100": also as one word, which CONFIG SET gives. Empty: no save points.
@@ -355,12 +331,6 @@ constexpr Directive kMembership[] = {
         "On the proxy port, send the commands of a pipeline to all shards at once. Replies keep "
         "their order, but commands are executed in order only within a hash slot.",
         kRuntime),
-    YesNo<&C::proxy_all_events>(
-        "proxy-all-events",
-        "Send subscribers on the proxy port the keyspace notifications of all shards. A failover "
-        "or a broken link in another shard can lose some. With proxy-role standalone, also refuse "
-        "BCAST tracking and commands in scripts that would cover only one shard.",
-        kRuntime),
     Number<&C::cluster_id, 0, UINT64_MAX>("cluster-id",
                                           "Identifies the cluster, and must be the same on all its "
                                           "nodes. 0: derive it from the node ids."),
@@ -541,6 +511,9 @@ constexpr Directive kRouting[] = {
      SetUnixSocket, GetText<&C::unixsocket>},
     {"unixsocketperm", "Permissions of the Unix socket in octal, such as 770. 0: follow the umask.",
      SetUnixSocketRights, GetUnixSocketRights},
+    {"unixsocketgroup",
+     "Group of the Unix socket. The server's user must belong to it. Empty: that user's own group.",
+     SetUnixSocketGroup, GetText<&C::unixsocketgroup>},
     Text<&C::sentinel_master_name>("sentinel-master-name",
                                    "Master name under which Sentinel clients find this cluster."),
 };
@@ -575,6 +548,20 @@ constexpr Directive kMigration[] = {
 };
 
 constexpr Directive kRaft[] = {
+    {.name = "min-replicas-to-write",
+     .doc = "While this node leads and reaches fewer followers than this, writes get NOREPLICAS. "
+            "They always need a majority of the voters, too.",
+     .set = SetNumber<&C::min_replicas, 0, INT32_MAX>,
+     .get = GetNumber<&C::min_replicas>,
+     .runtime = true,
+     .old_name = "min-slaves-to-write"},
+    {.name = "min-replicas-max-lag",
+     .doc = "Seconds of silence after which a follower no longer counts for min-replicas-to-write. "
+            "0: that directive is off.",
+     .set = SetNumber<&C::min_replicas_lag_s, 0, INT32_MAX>,
+     .get = GetNumber<&C::min_replicas_lag_s>,
+     .runtime = true,
+     .old_name = "min-slaves-max-lag"},
     Number<&C::election_timeout_ms, 10, kMaxMillis>(
         "election-timeout",
         "Milliseconds without a heartbeat before an election starts; a node may wait up to twice "

@@ -126,6 +126,7 @@ Status FindOldData(disk::Files& files, Config& config) {
     if (!is_new || std::filesystem::exists(config.import_path, ignored)) return Status::Ok();
     return {StatusCode::kNotFound, "import: " + config.import_path + " is not there"};
   }
+  config.import_is_found = true;
   const Result<RedisFiles> found = FindRedisFiles(files, config);
   if (!found.ok()) return is_new ? found.status() : Status::Ok();
   if (found.value().Any().empty()) return is_new ? CheckWorkingDirectory(config) : Status::Ok();

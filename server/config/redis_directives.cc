@@ -145,7 +145,6 @@ constexpr Row kRows[] = {
 
     {"dual-channel-replication-enabled", "no", kYesNo, kFollowers},
     {"import-mode", "no", kYesNo, kFollowers},
-    {"min-replicas-max-lag", "10", kNumber, kFollowers, "min-slaves-max-lag"},
     {"propagation-error-behavior", "ignore", kText, kFollowers},
     {"repl-compression", "0", kNumber, kFollowers},
     {"repl-compression-max-latency", "100", kNumber, kFollowers},
@@ -188,6 +187,11 @@ constexpr Row kRows[] = {
     {"cluster-slot-migration-log-max-len", "1000", kNumber, kElections},
     {"cluster-slot-migration-write-pause-timeout", "10000", kNumber, kElections},
     {"slot-migration-max-failover-repl-bytes", "0", kText, kElections},
+
+    {"proxy-all-events",
+     "yes",
+     kYesNo,
+     {Fate::kIgnored, "A proxy port always has the keyspace notifications of all shards."}},
 
     {"enable-debug-assert", "no", kYesNo, kNothing},
 
@@ -253,10 +257,6 @@ constexpr Row kRows[] = {
     {"syslog-facility", "local0", kText, kNothing},
     {"syslog-ident", "redis", kText, kNothing},
     {"tcp-keepalive-probes", "3", kNumber, kNothing},
-    {"unixsocketgroup",
-     "",
-     kText,
-     {Fate::kIgnored, "the socket belongs to the server's own group"}},
 
     {"appenddirname", "appendonlydir", kText, kOldData},
     {"appendfilename", "appendonly.aof", kText, kOldData},
@@ -303,16 +303,8 @@ constexpr Row kRows[] = {
      {Fate::kDiffers,
       "no file is loaded. JSON, Bloom filters and search are built in (builtin-modules), and the "
       "commands of other modules are unknown"}},
-    {"min-replicas-to-write",
-     "0",
-     kNumber,
-     {Fate::kDiffers,
-      "a write is always acknowledged when a majority of the voters has it on disk. That number "
-      "cannot be changed"},
-     "min-slaves-to-write"},
     {"oom-score-adj", "no", kText, {Fate::kDiffers, "use OOMScoreAdjust= of systemd"}},
     {"oom-score-adj-values", "0 200 800", kText, kNothing},
-    {"preload-file", "", kText, {Fate::kDiffers, "the file is not loaded. Use import instead"}},
     {"rdma-port", "0", kNumber, kNoSocket},
     {"replica-announce-ip", "", kText, kAnnounce, "slave-announce-ip"},
     {"replica-announce-port", "0", kNumber, kAnnounce, "slave-announce-port"},
@@ -326,12 +318,17 @@ constexpr Row kRows[] = {
      kNumber,
      {Fate::kDiffers, "kvorum does not set SO_MARK on its sockets"}},
     {"syslog-enabled", "no", kYesNo, kSyslog},
+
+    {"preload-file",
+     "",
+     kText,
+     {Fate::kRefused, "the file would not be loaded. Use import instead"}},
     {"tls-expected-peer-name",
      "",
      kText,
-     {Fate::kDiffers,
-      "this name is not checked. Nodes authenticate each other with cluster-secret"}},
-
+     {Fate::kRefused,
+      "this name would not be checked. Remove this line: nodes authenticate each other with "
+      "cluster-secret, and peer-tls verify checks their certificates"}},
     {"replicaof",
      "",
      kText,
@@ -382,7 +379,7 @@ Directive DirectiveOf(const Row& row, Directive directive) {
   directive.name = row.name;
   directive.doc = row.reason.why;
   // CONFIG SET takes the value that this server has anyway, and explains why it refuses others.
-  directive.runtime = !IsText(row) || row.reason.fate == Fate::kDiffers;
+  directive.runtime = !IsText(row) || row.reason.fate >= Fate::kDiffers;
   directive.list = IsText(row);
   directive.secret = row.secret;
   directive.adds = row.values.most == kLines.most;

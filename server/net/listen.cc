@@ -143,6 +143,11 @@ Result<ClientAcceptor> ListenOnFile(boost::asio::io_context& context, const Conf
   if (!error && config.unixsocketperm != 0 && ::chmod(path.c_str(), config.unixsocketperm) != 0) {
     error = error_code(errno, boost::system::system_category());
   }
+  if (!error && !config.unixsocketgroup.empty() &&
+      ::chown(path.c_str(), static_cast<uid_t>(-1), config.unixsocket_gid) != 0) {
+    return Status(StatusCode::kInvalid,
+                  "unixsocketgroup: this user is not in the group " + config.unixsocketgroup);
+  }
   if (!error) acceptor.listen(static_cast<int>(config.tcp_backlog), error);
   if (!error) return ClientAcceptor(std::move(acceptor));
   return Status(StatusCode::kBusy, "cannot listen on " + path + ": " + error.message());

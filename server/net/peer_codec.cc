@@ -320,7 +320,7 @@ void Describe(auto& io, Is<EntryMessage> auto& m) {
   });
   io.Fixed(m.shard);
   io.Varint(m.term);
-  io.Enum(m.use, EntryMessage::Use::kExpired);
+  io.Enum(m.use, EntryMessage::Use::kProgress);
   Describe(io, m.message);
 }
 
@@ -443,6 +443,21 @@ void Describe(auto& io, Is<MessageReceipt> auto& m) {
   io.Kind(52);
   DescribeStream(io, m.stream);
   io.Varint(m.next);
+}
+
+void Describe(auto& io, Is<SubscriberSync> auto& m) {
+  io.Kind(53);
+  io.Fixed(m.round);
+  io.Flag(m.is_answer);
+}
+
+void Describe(auto& io, Is<KeyCounts> auto& m) {
+  io.Kind(54);
+  io.Counted(m.databases, [&](auto& database) {
+    io.Fixed(database.number);
+    io.Require(database.number < store::kDatabases);
+    io.Varint(database.keys, database.with_ttl, database.average_ttl_ms, database.with_field_ttls);
+  });
 }
 
 // ---- from a kind to its message -----------------------------------------------------------------

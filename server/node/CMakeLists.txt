@@ -28,14 +28,15 @@ kvorum_library(node HEADERS kvorum_node_headers
     execute/waiter_admission.cc execute/waiter_link.cc execute/waiter_queues.cc
     migration/key_holds.cc
     migration/key_transfers.cc migration/slot_receiver.cc migration/slot_sender.cc
-    redis_sync/importer.cc redis_sync/rdb_copy.cc redis_sync/replica_links.cc
+    redis_sync/import_line.cc redis_sync/importer.cc
+    redis_sync/rdb_copy.cc redis_sync/replica_links.cc
     backup/backup_time.cc backup/flush_records.cc backup/snapshot_readers.cc
     acl/access.cc acl/client_line.cc
     audit/audit_arguments.cc audit/audit_event.cc audit/audit_log.cc
-    push/cluster_subscribers.cc push/far_messages.cc push/key_watchers.cc
+    push/cluster_subscribers.cc push/far_events.cc push/far_messages.cc push/key_watchers.cc
     push/message_inbox.cc push/message_outbox.cc push/monitors.cc
     push/notifications.cc push/pubsub.cc push/subscriber_feed.cc push/subscriber_log.cc
-    push/tracking.cc
+    push/subscription_holds.cc push/tracking.cc
     capacity/memory_guard.cc capacity/room.cc capacity/save_points.cc capacity/use_exchange.cc
     capacity/warm_up.cc
     cluster/address_book.cc cluster/auto_members.cc cluster/consistency_watch.cc
@@ -49,7 +50,7 @@ kvorum_library(node HEADERS kvorum_node_headers
     session/request_queue.cc session/session.cc session/sessions.cc session/slow_log.cc
     session/split_risks.cc session/statistics.cc
     topology/rejoin.cc topology/shard_gossip.cc topology/shard_map_cache.cc topology/shard_search.cc
-    topology/slot_ownership.cc
+    topology/key_counts.cc topology/slot_ownership.cc
     context/event_log.cc
     capacity/capture_budget.cc
   LINK kvorum_startup kvorum_config kvorum_replica kvorum_store kvorum_disk kvorum_raft kvorum_resp kvorum_base)

@@ -102,7 +102,8 @@ void Node::FollowLeadership() {
   const bool was_unheard = member_.unheard();
   if (leader.Look()) {
     parts_->abandoned.DelayAll();
-    parts_->notifications.TellSwitch(before, leader.last_leader());
+    if (!parts_->neighbours.IsShardClosed())
+      parts_->notifications.TellSwitch(before, leader.last_leader());
   }
   if (member_.unheard() != was_unheard) {
     parts_->reads.Lost();
@@ -248,9 +249,7 @@ void Node::TendGroups() {
   parts_->slots.NoticeScripts();
   parts_->slots.NoticeSplit();
   parts_->slots.StopParkTimers();
-  const bool wants_events =
-      config().proxy_all_events && parts_->notifications.pubsub().event_subscriptions() > 0;
-  if (parts_->gossip.Tell(draining(), wants_events)) FollowHosts();
+  if (parts_->gossip.Tell(draining(), parts_->notifications.WantsFarEvents())) FollowHosts();
   parts_->fences.Confirm();
   parts_->lanes.Collect();
   parts_->repair.Tend();
@@ -360,7 +359,7 @@ void Node::EntryApplied(const raft::Entry& entry) {
   parts_->key_holds.EntryApplied(entry);
   parts_->router.EntryApplied();
   parts_->reads.EntryApplied();
-  parts_->notifications.FollowHandover(entry);
+  parts_->notifications.FollowEntry(entry);
   if (!machine().changes().wanted()) return;
   parts_->notifications.EntryApplied();
   parts_->notifications.DisconnectIfDropped();
@@ -521,6 +520,7 @@ const FlushRecords& Node::flushes() const { return parts_->flushes; }
 BackupTime& Node::backup_time() { return parts_->backup_time; }
 const BackupTime& Node::backup_time() const { return parts_->backup_time; }
 Reads& Node::reads() { return parts_->reads; }
+InnerClients& Node::inner_clients() { return parts_->inner_clients; }
 WaitList& Node::waits() { return parts_->waits; }
 KeyTransfers& Node::key_transfers() { return parts_->key_transfers; }
 ScriptHandover& Node::script_handover() { return parts_->script_handover; }

@@ -47,6 +47,7 @@ class FeatureTeller;
 class FileEdits;
 class FlushRecords;
 class Importer;
+class InnerClients;
 class KeyTransfers;
 class LeaderWatch;
 class Liveness;
@@ -171,6 +172,7 @@ class Node final : public Surroundings, private replica::Clients, private replic
   [[nodiscard]] const BackupTime& backup_time() const;
   [[nodiscard]] UndoFiles* undo() const { return undo_; }  // may be null
   [[nodiscard]] Reads& reads();
+  [[nodiscard]] InnerClients& inner_clients();
   [[nodiscard]] WaitList& waits();
   [[nodiscard]] KeyTransfers& key_transfers();
   [[nodiscard]] ScriptHandover& script_handover();

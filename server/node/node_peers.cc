@@ -98,6 +98,10 @@ struct Node::PeerHandlers {
   void operator()(SubscriberReport& report) {
     plausible = parts.notifications.subscribers().OnReport(from, std::move(report));
   }
+  void operator()(const SubscriberSync& sync) {
+    parts.notifications.subscribers().holds().OnSync(from, sync);
+  }
+  void operator()(KeyCounts& counts) { parts.groups.OnKeyCounts(from, branch, std::move(counts)); }
   void operator()(EntryMessage& arrived) {
     if (auto message = parts.notifications.far().Receive(from, branch, std::move(arrived)))
       parts.notifications.pubsub().Publish(std::move(*message));

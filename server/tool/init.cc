@@ -211,7 +211,7 @@ esac)sh";
   std::optional<NodeAddress> balancer_;
   std::string members_;  // the lines of cluster-nodes or cluster-shard
   std::string proxy_sources_;
-  FileSet files_{{"first-settings", "proxy-all-events yes\n"}};
+  FileSet files_;
 };
 
 }  // namespace

@@ -3,7 +3,7 @@
 // All that is known of a command is in one place, its row. COMMAND, COMMAND DOCS, the keys of a
 // request, ACL categories, arity errors and the documentation page follow from rows. No code
 // compares names to find behaviour. A row stands in its family's constexpr table, right behind its
-// handler. A row without docs, arity or (for a write) opcode does not compile.
+// handler. A row without docs, arity, scope or (for a write) opcode does not compile.
 //
 // Beside this file: keys.h finds the keys of a request, description.h has the words of COMMAND, and
 // index.h finds a row.
@@ -152,8 +152,6 @@ enum CommandFlag : uint64_t {
   kFlagDeferred = uint64_t{1} << 35,
   // SCRIPT DEBUG. The client's own node notes it before the command goes anywhere.
   kFlagAsksForDebugger = uint64_t{1} << 36,
-  // A local command that another node may run here (server/node/cluster/client_survey.h).
-  kFlagSurveys = uint64_t{1} << 37,
   // SCRIPT KILL and FUNCTION KILL. They concern one node, so they need no read index.
   kFlagKillsScript = uint64_t{1} << 38,
   // The audit log takes kFlagAdmin for administration. The first of these flags adds a command, and
@@ -170,6 +168,21 @@ enum CommandFlag : uint64_t {
   kFlagImportDivides = uint64_t{1} << 44,
   // A read that may continue across log entries (store/command/sliced_read.h).
   kFlagSliced = uint64_t{1} << 45,
+};
+
+// What a command covers on a proxy port, where the cluster acts as one server
+// (docs/decisions/0046-complete-or-refused.md).
+enum class Scope : uint8_t {
+  kUnset,           // only for a container, and where `keys` or `movable_keys` imply kKeys
+  kKeys,            // the shard that has them
+  kConnection,      // or nothing that differs between nodes
+  kAllShards,       // their data, or the users, functions, settings and indexes that they share
+  kAllSubscribers,  // server/node/push/cluster_subscribers.h
+  kAllClients,      // other nodes run it for theirs (server/node/cluster/client_survey.h)
+  kOnlyShard,       // refused if there are several
+  kShard,           // the node's Raft group
+  kNode,            // its statistics, settings and files
+  kClusterPort,     // refused
 };
 
 // The things that a request touches beside its keys. A user needs the right for them, too.
@@ -247,6 +260,7 @@ struct CommandRow {
   MovableKeys movable_keys = {};
   KeyFinder find_keys = nullptr;
   KeyUseOf key_use_of = nullptr;
+  Scope scope = Scope::kUnset;
   CommandDocs docs;
   // The arguments behind the name, in the notation of Redis's manual (store/command/syntax.h): "key
   // value [NX | XX] [GET] [EX seconds | PX milliseconds]". redis-cli makes help and hints of it.
@@ -338,6 +352,9 @@ constexpr const char* RowFault(const CommandRow& row) {
   if ((row.route == Route::kWrite) != (row.effect != Effect::kUnset)) return "effect";
   if (!row.docs.group.row().module.empty() && row.level < kModulesLevel) return "level of a module";
   if (row.keys.first != 0 && row.keys.step == 0) return "key step";
+  const bool has_keys =
+      row.keys.first != 0 || row.movable_keys.count_at != 0 || !row.movable_keys.word.empty();
+  if (row.scope == Scope::kUnset && !has_keys && row.subcommand_count == 0) return "scope";
   int open = 0;
   for (const char c : row.syntax) {
     open += c == '[' || c == '<' ? 1 : c == ']' || c == '>' ? -1 : 0;

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "resp/format.h"
+#include "store/keyspace/database.h"
 #include "store/keyspace/slot.h"
 
 namespace kvorum::store {
@@ -48,6 +49,14 @@ std::optional<uint16_t> SlotOfPattern(std::string_view pattern) {
 bool OwnsPrefix(const GroupRecord& shard, std::string_view prefix) {
   return HashTag(prefix).size() < prefix.size() ? shard.slots.Has(SlotOf(prefix))
                                                 : shard.slots.Covers({});
+}
+
+size_t OwnKeysIn(const Database* database, const GroupState& group) {
+  size_t keys = database == nullptr ? 0 : database->size();
+  for (uint16_t slot = group.sweep; slot < kSlots && keys > 0; ++slot) {
+    if (!group.own.slots.Has(slot)) keys -= database->CountInSlot(slot);
+  }
+  return keys;
 }
 
 bool OwnsAllKeysOf(const GroupRecord& shard, const CommandRow& row, Argv argv) {

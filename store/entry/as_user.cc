@@ -49,6 +49,7 @@ constexpr CommandRow kRows[] = {
      .route = Route::kWrite,
      .effect = Effect::kNone,
      .flags = kFlagWrite | kFlagLoading,
+     .scope = Scope::kShard,
      .docs = {"Runs a command with the permissions of a user.", "7.2.0", "server", "O(1)"},
      .handler = As},
 };

@@ -59,6 +59,7 @@ constexpr CommandRow kRows[] = {
      .route = Route::kWrite,
      .effect = Effect::kNone,
      .flags = kFlagWrite | kFlagLoading,
+     .scope = Scope::kShard,
      .docs = {"Records whether maxmemory is reached, for scripts.", "7.2.0", "server", "O(1)"},
      .handler = ShortOfMemory},
 };

@@ -98,6 +98,7 @@ constexpr CommandRow kRows[] = {
      .route = Route::kWrite,
      .effect = Effect::kNone,
      .flags = kFlagWrite | kFlagLoading,
+     .scope = Scope::kShard,
      .docs = {"Raises the shard's feature level.", "7.2.0", "server", "O(1)"},
      .handler = Raise},
     // The part of CONFIG SET that belongs to the group (server/commands/config.cc).
@@ -107,6 +108,7 @@ constexpr CommandRow kRows[] = {
      .route = Route::kWrite,
      .effect = Effect::kNone,
      .flags = kFlagWrite | kFlagAdmin | kFlagChangesUsers,
+     .scope = Scope::kAllShards,
      .docs = {"Changes directives at runtime: shard-wide ones on all nodes, others on this node.",
               "2.0.0", "server", "O(N), for N directives."},
      .handler = ChangeSettings,

@@ -123,6 +123,7 @@ constexpr CommandRow kRows[] = {
      .route = Route::kWrite,
      .effect = Effect::kNone,
      .flags = kFlagWrite | kFlagAdmin | kFlagLoading | kFlagChangesUsers,
+     .scope = Scope::kShard,
      .docs = {"Applies the edited lines of a node's configuration, once for the cluster.", "7.2.0",
               "server", "O(N), for N lines."},
      .handler = ApplyFileEdits,

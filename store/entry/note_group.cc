@@ -28,6 +28,7 @@ constexpr CommandRow kRows[] = {
      .route = Route::kWrite,
      .effect = Effect::kNone,
      .flags = kFlagWrite | kFlagLoading,
+     .scope = Scope::kShard,
      .docs = {"Records the members and slots of another shard.", "7.2.0", "server", "O(1)"},
      .handler = NoteGroup},
 };

@@ -28,6 +28,7 @@ constexpr CommandRow kRows[] = {
      .route = Route::kWrite,
      .effect = Effect::kNone,
      .flags = kFlagWrite | kFlagLoading,
+     .scope = Scope::kShard,
      .docs = {"Records subscriber counts for scripts.", "7.2.0", "server", "O(N), for N channels."},
      .handler = NoteSubscribers},
 };

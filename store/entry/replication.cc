@@ -41,6 +41,7 @@ constexpr CommandRow kRows[] = {
      .route = Route::kWrite,
      .effect = Effect::kOwn,
      .flags = kFlagsReplication,
+     .scope = Scope::kShard,
      .docs = {"Starts the replication stream for Redis replicas, or pings them.", "7.2.0", "server",
               "O(1)"},
      .handler = KeepStream},
@@ -51,6 +52,7 @@ constexpr CommandRow kRows[] = {
      .route = Route::kWrite,
      .effect = Effect::kNone,
      .flags = kFlagsReplication,
+     .scope = Scope::kShard,
      .docs = {"Ends the replication stream. Each Redis replica then needs a full sync.", "7.2.0",
               "server", "O(1)"},
      .handler = EndStream},
@@ -61,6 +63,7 @@ constexpr CommandRow kRows[] = {
      .route = Route::kWrite,
      .effect = Effect::kNone,
      .flags = kFlagsReplication,
+     .scope = Scope::kShard,
      .docs = {"Lets keys expire again after a restore.", "7.2.0", "server", "O(1)"},
      .handler = ResumeExpiry},
 };

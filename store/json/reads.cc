@@ -382,6 +382,7 @@ constexpr CommandRow kDebugRows[] = {
      .arity = 2,
      .route = Route::kRead,
      .flags = kFlagReadonly | kFlagNoScript | kAclNoData,
+     .scope = Scope::kConnection,
      .docs = {"Lists the subcommands.", "8.0.0", "json", "O(1)"},
      .handler = StoreHelp},
 };

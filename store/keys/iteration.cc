@@ -23,6 +23,7 @@
 #include "store/command/call.h"
 #include "store/command/cursor.h"
 #include "store/command/options.h"
+#include "store/command/shard_scope.h"
 #include "store/keys/key_tables.h"
 #include "store/keyspace/glob.h"
 #include "store/keyspace/slot.h"
@@ -79,11 +80,15 @@ bool IsSameEverywhere(const Call& call) {
   return call.in_script() && call.feature_level() >= kCorrectedLevel;
 }
 
-// False: the key has expired or belongs to another group, and waits to be removed.
+// False: the key has expired or belongs to another group, and waits to be removed. Like any read,
+// one that meets an overdue key runs again after the next entry.
 bool IsVisible(const Call& call, const Record& record) {
   const GroupState& group = call.group();
-  return !record.ExpiredAt(call.now()) &&
-         (!group.sweeps() || group.own.slots.Has(SlotOf(record.key())));
+  if (record.ExpiredAt(call.now()) ||
+      (group.sweeps() && !group.own.slots.Has(SlotOf(record.key()))))
+    return false;
+  if (!call.is_in_log() && record.ExpiredAt(call.display_now())) *call.context().met_overdue = true;
+  return true;
 }
 
 void ReplyKeys(Call& call, std::vector<std::string_view>& keys) {
@@ -275,11 +280,7 @@ void Randomkey(Call& call) {
 
 // Like Redis, counts keys that have expired and were not removed yet.
 void Dbsize(Call& call) {
-  size_t keys = call.Db() == nullptr ? 0 : call.Db()->size();
-  for (uint16_t slot = call.group().sweep; slot < kSlots && keys > 0; ++slot) {
-    if (!call.group().own.slots.Has(slot)) keys -= call.Db()->CountInSlot(slot);
-  }
-  call.reply.Integer(static_cast<int64_t>(keys));
+  call.reply.Integer(static_cast<int64_t>(OwnKeysIn(call.Db(), call.group())));
 }
 
 constexpr CommandRow kRows[] = {
@@ -287,6 +288,7 @@ constexpr CommandRow kRows[] = {
      .arity = -2,
      .route = Route::kRead,
      .flags = kFlagReadonly | kFlagWholeDatabase,
+     .scope = Scope::kAllShards,
      .docs = {"Lists the next keys of the database from a cursor, which is valid on every node.",
               "2.8.0", "generic", "O(COUNT) per call."},
      .syntax = "cursor [MATCH pattern] [COUNT count] [TYPE type]",
@@ -297,6 +299,7 @@ constexpr CommandRow kRows[] = {
      .arity = 2,
      .route = Route::kRead,
      .flags = kFlagReadonly | kAclDangerous | kFlagWholeDatabase,
+     .scope = Scope::kAllShards,
      .docs = {"Lists all keys that match a glob pattern.", "1.0.0", "generic",
               "O(N), for N keys in the database."},
      .syntax = "pattern",
@@ -307,6 +310,7 @@ constexpr CommandRow kRows[] = {
      .arity = 1,
      .route = Route::kRead,
      .flags = kFlagReadonly | kFlagWholeDatabase,
+     .scope = Scope::kAllShards,
      .docs = {"Picks a random key of the database.", "1.0.0", "generic",
               "O(1), or O(N) if nearly all keys have expired."},
      .tips = "request_policy:all_shards response_policy:special nondeterministic_output",
@@ -316,6 +320,7 @@ constexpr CommandRow kRows[] = {
      .arity = 1,
      .route = Route::kRead,
      .flags = kFlagReadonly | kFlagFast | kAclKeyspace | kFlagWholeDatabase,
+     .scope = Scope::kAllShards,
      .docs = {"Counts the keys of the database.", "1.0.0", "server", "O(1)"},
      .tips = "request_policy:all_shards response_policy:agg_sum",
      .handler = Dbsize,

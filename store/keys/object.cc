@@ -104,6 +104,7 @@ constexpr CommandRow kSubcommands[] = {
      .arity = 2,
      .route = Route::kRead,
      .flags = kFlagReadonly | kFlagLoading | kFlagStale | kAclNoData,
+     .scope = Scope::kConnection,
      .docs = {"Lists the subcommands.", "6.2.0", "generic", "O(1)"},
      .handler = StoreHelp},
 };

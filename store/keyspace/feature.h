@@ -135,6 +135,8 @@ inline constexpr FeatureLevel kValkeyBloomLevel = 14;
 inline constexpr FeatureLevel kWantedSpaceLevel = 14;
 // Users keep their rules for the categories of Redis that have no command here.
 inline constexpr FeatureLevel kAllCategoriesLevel = 14;
+// Nodes confirm that they count a subscription, and shards report their numbers of keys.
+inline constexpr FeatureLevel kWholeClusterLevel = 14;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
 // The level of the previous release. Only the state machine knows lower levels, for the entries of

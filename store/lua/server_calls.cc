@@ -32,6 +32,10 @@ std::string MemorySection(const Call& call) {
 }
 
 std::string KeyspaceSection(const Call& call) {
+  const SlotSet missing = SlotSet().Minus(call.group().own.slots);
+  if (call.context().refuses_partial && call.feature_level() >= kWholeClusterLevel &&
+      !missing.empty())
+    return InfoLine("missing_slots", missing.Text());
   std::string text;
   for (size_t number = 0; number < kDatabases; ++number) {
     const Database* const db = call.keyspace().Get(number);

@@ -314,6 +314,7 @@ constexpr CommandRow kCursorRows[] = {
      .arity = -4,
      .route = Route::kRead,
      .flags = kReadFlags | kFlagSliced | kFlagNoMulti,
+     .scope = Scope::kAllShards,
      .docs = {"Returns the next page of an aggregation, and the number for the page after it.",
               "8.0.0", "search", "O(N), for N results in the page."},
      .syntax = "index:string cursor:integer [COUNT count]",
@@ -324,6 +325,7 @@ constexpr CommandRow kCursorRows[] = {
      .arity = 4,
      .route = Route::kRead,
      .flags = kReadFlags | kFlagSliced | kFlagNoMulti,
+     .scope = Scope::kAllShards,
      .docs = {"Frees the unread results of an aggregation.", "8.0.0", "search",
               "O(N), for N unread results."},
      .syntax = "index:string cursor:integer",
@@ -338,6 +340,7 @@ constexpr CommandRow kRows[] = {
      .arity = -3,
      .route = Route::kRead,
      .flags = kReadFlags | kFlagSliced,
+     .scope = Scope::kAllShards,
      .docs = {"Groups, computes and sorts the values of the documents that match a query.", "8.0.0",
               "search", "O(N log N), for N matches. Other clients are served meanwhile."},
      .syntax =

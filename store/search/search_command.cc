@@ -264,6 +264,7 @@ constexpr CommandRow kRows[] = {
      .arity = -3,
      .route = Route::kRead,
      .flags = kReadFlags | kFlagSliced,
+     .scope = Scope::kAllShards,
      .docs = {"Returns the documents that match a query.", "8.0.0", "search",
               "O(N), for N candidates. Other clients are served meanwhile."},
      .syntax = "index:string query:string [NOCONTENT] [VERBATIM] [WITHSCORES] "

@@ -246,6 +246,7 @@ constexpr CommandRow kSubcommands[] = {
      .arity = 2,
      .route = Route::kRead,
      .flags = kFlagReadonly | kFlagLoading | kFlagStale | kAclNoData,
+     .scope = Scope::kConnection,
      .docs = {"Lists the subcommands.", "5.0.0", "stream", "O(1)"},
      .handler = StoreHelp},
 };

@@ -122,17 +122,13 @@ class AcrossSlots(ShardTest):
         self.assertLess(self.cluster.info(self.far)["last_index"] - before, 50)
 
     def test_keyspace_events_of_all_shards(self):
-        self.turn_on("proxy-all-events")
         self.plain("CONFIG", "SET", "notify-keyspace-events", "E$")
         self.addCleanup(self.plain, "CONFIG", "SET", "notify-keyspace-events", "")
         standalone, of_cluster = self.connect(self.node), self.connect(self.node, proxy=False)
         for subscriber in (standalone, of_cluster):
             subscriber("PSUBSCRIBE", "__keyevent@0__:*")
-
-        def hears_other_shard():
-            self.plain.pipeline([("SET", FAR, 1), ("SET", NEAR, 1)])
-            return standalone.read()[3] == b"a"
-        wait_until(hears_other_shard, "an event of the other shard")
+        self.plain.pipeline([("SET", FAR, 1), ("SET", NEAR, 1)])
+        self.assertEqual({standalone.read()[3], standalone.read()[3]}, {b"a", b"b"})
         self.assertEqual(of_cluster.read()[3], b"b")
 
     def test_a_client_blocked_in_another_shard_belongs_to_its_own_node(self):

@@ -385,7 +385,7 @@ class Jobs(unittest.TestCase):
         site.run("kvorum-tool verify saved && kvorum-tool member add kv7.example --shard 0-8191")
         with site.connect(site.ports[7]) as client:
             self.assertEqual(client("CONFIG", "GET", "maxclients")[1], b"777")
-            self.assertEqual(client("CONFIG", "GET", "proxy-all-events")[1], b"yes")  # from the members
+            self.assertEqual(client("CONFIG", "GET", "proxy-role")[1], b"standalone")  # from the members
 
     def test_bash_completion(self):
         for typed, expected in ("und", "undo-flush"), ("member re", "remove replace"), ("init d --t", "--tls"):

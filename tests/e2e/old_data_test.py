@@ -97,6 +97,30 @@ class OldData(unittest.TestCase):
         self.assertEqual(self.source("--dir", "."), "appendonly.aof")
         self.assertEqual(self.source("--dir", ".", "--appendonly", "no"), "appendonly.aof")
 
+    def exits_with(self, path: str) -> str:
+        self.cluster.kill_all()
+        self.cluster.start(1, "--import", path)
+        self.assertEqual(self.cluster.nodes[1].process.wait(PATIENCE_S), 1)
+        return self.cluster.log_tail(1)
+
+    def test_a_new_import_that_is_refused_stops_the_node_and_an_old_one_does_not(self) -> None:
+        self.add("one.rdb")
+        self.assertIsNone(self.source())
+        with self.cluster.client(1) as client:
+            client("SET", "source", "client")
+        for _ in range(2):
+            self.assertIn("one.rdb is not imported", self.exits_with("one.rdb"))
+        (self.folder / "kvorum-data/import-line").unlink()  # as in a directory of 0.8.0
+        for _ in range(2):
+            self.assertEqual(self.source("--import", "one.rdb"), "client")
+
+    def test_a_second_file_is_not_skipped_in_silence(self) -> None:
+        self.add("one.rdb", "two.rdb")
+        for _ in range(2):
+            self.assertEqual(self.source("--import", "one.rdb"), "one.rdb")
+        self.assertIn("already imported", self.exits_with("two.rdb"))
+        self.assertEqual(self.source("--import", "one.rdb"), "one.rdb")
+
     def test_without_a_configuration_file_a_stray_file_gets_a_warning(self) -> None:
         self.add("dump.rdb")
         self.assertIsNone(self.source())
@@ -126,6 +150,7 @@ class OldData(unittest.TestCase):
         self.assertIsNone(self.source("--dir", "."))
         self.cluster.client(1)("SET", "source", "client")
         self.add("dump.rdb")
+        (self.folder / "import-line").unlink()  # as in a directory of 0.8.0
         self.assertEqual(self.source("--dir", ".", "--import", "dump.rdb"), "client")
         self.cluster.client(1)("BGSAVE")
         self.assertEqual([path.name for path in self.folder.glob("dump*")], ["dump.rdb.stale"])

@@ -3,6 +3,7 @@
 """redis-cli through the file of the directive unixsocket.
 
 Usage: unix_socket_test.py <kvorum-server> [unittest arguments]"""
+import grp
 import os
 import stat
 import subprocess
@@ -35,6 +36,17 @@ class UnixSocket(unittest.TestCase):
             self.assertEqual(redis_cli(path, "GET", "k"), "v")
             self.assertIn(f" addr={path}:0 laddr={path}:0 ", redis_cli(path, "CLIENT", "INFO"))
             self.assertEqual(stat.S_IMODE(os.stat(path).st_mode), 0o700)
+
+    def test_the_socket_gets_its_group(self):
+        group = grp.getgrgid(1 if os.geteuid() == 0 else os.getgroups()[-1])
+        with Cluster(SERVER, nodes=1, start=False) as cluster:
+            path = os.path.join(cluster.folder, "sock")
+            cluster.start(1, "--unixsocket", path, "--unixsocketgroup", "no such group")
+            self.assertEqual(cluster.nodes[1].process.wait(60), 1)
+            self.assertIn("unixsocketgroup", cluster.log_tail(1))
+            cluster.start(1, "--unixsocket", path, "--unixsocketgroup", group.gr_name)
+            wait_until(lambda: redis_cli(path, "PING") == "PONG", "the start")
+            self.assertEqual(os.stat(path).st_gid, group.gr_gid)
 
     def test_what_a_killed_server_left_is_replaced(self):
         with Cluster(SERVER, nodes=1, start=False) as cluster:

@@ -17,7 +17,7 @@ kvorum_test(server_test
     first_level_test.cc stream_readers_test.cc waiter_holds_test.cc
     archive_test.cc replicas_test.cc client_memory_test.cc memory_guard_test.cc
     memory_limits_test.cc index_commands_test.cc key_holds_test.cc shard_scope_test.cc
-    shard_search_test.cc
+    shard_search_test.cc proxy_scope_test.cc far_events_test.cc cluster_clients_test.cc
     withheld_replies_test.cc mixed_pipelines_test.cc unlogged_writes_test.cc
     abandoned_writes_test.cc cut_off_test.cc counting_test.cc diagnosis_test.cc
     client_filter_test.cc one_server_test.cc far_messages_test.cc route_test.cc clocks_test.cc

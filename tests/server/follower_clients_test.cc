@@ -26,10 +26,7 @@ std::string FieldIn(const std::string& info, const std::string& name) {
 
 class FollowerClients : public ThreeNodes {
  protected:
-  FollowerClients()
-      : ThreeNodes([](Config& config) { config.proxy_role = ProxyRole::kStandalone; }) {
-    group.Advance(300'000);
-  }
+  FollowerClients() { group.Advance(300'000); }
   Client AtPort(uint64_t id) { return {group, group.at(id), group.at(id).Connect()}; }
   static std::string IdOf(const Client& client) {
     return std::to_string(client.socket.session->id);
@@ -104,11 +101,11 @@ TEST_F(FollowerClients, ASilentNodeDoesNotBlockClientList) {
   EXPECT_EQ(CountOf("name=worker", client.Heard()), 2U);
 }
 
-TEST_F(FollowerClients, ClientKillReachesOtherNodesOnlyForAnIdOrAnAddress) {
+TEST_F(FollowerClients, ClientKillReachesOtherNodesOnlyFromTheProxyPort) {
   const Client by_id = At(third);
   const Client by_address = From("10.9.9.9:1", leader);
   const Client by_filter = From("10.9.9.9:2", third);
-  const Client spared = At(third);
+  const Client by_type = At(third);
   const Client client = At(follower);
   EXPECT_EQ(AtPort(follower)("CLIENT KILL ID " + IdOf(by_id)), ":0\r\n");
   EXPECT_EQ(client("CLIENT KILL ID " + IdOf(by_id) + " TYPE pubsub"), ":0\r\n");
@@ -118,7 +115,7 @@ TEST_F(FollowerClients, ClientKillReachesOtherNodesOnlyForAnIdOrAnAddress) {
   EXPECT_EQ(client("CLIENT KILL ADDR 10.9.9.9:2"), ":1\r\n");
   EXPECT_TRUE(by_id.socket.closed && by_address.socket.closed && by_filter.socket.closed);
   client("CLIENT KILL TYPE normal");
-  EXPECT_FALSE(spared.socket.closed);
+  EXPECT_TRUE(by_type.socket.closed);
 }
 
 TEST_F(FollowerClients, AnAddressThatSeveralNodesHaveKillsNoStranger) {
@@ -157,6 +154,7 @@ TEST_F(FollowerClients, InvalidationsAndStreamEntriesComeAtOnce) {
 }
 
 TEST_F(FollowerClients, AScriptSeesTheSameServerOnAllNodes) {
+  for (uint64_t id = 1; id <= 3; ++id) group.at(id).config().proxy_role = ProxyRole::kStandalone;
   (void)At(leader).Patiently("SET k v\nCONFIG SET maxmemory-policy allkeys-lru");
   const Client client = At(follower);
   EXPECT_EQ(client.Patiently("EVAL \"return redis.call('SET', 'info', redis.call('INFO'))\" 0"),
@@ -206,6 +204,21 @@ TEST_F(FollowerClients, AWritePauseLetsScriptsWithoutWritesPass) {
             ":1\r\n:2\r\n");
   EXPECT_TRUE(client.Patiently("SCRIPT LOAD \"return 3\"").starts_with("$40"));
   EXPECT_EQ(client.Patiently("EVAL \"return 3\" 0"), "");
+}
+
+TEST_F(FollowerClients, WritesNeedAsManyFollowersAsTheLeaderDemands) {
+  At(leader)("CONFIG SET min-replicas-to-write 2");
+  const Client client = At(follower);
+  EXPECT_EQ(client.Patiently("SET k 1"), "+OK\r\n");
+  group.Cut({NodeId(third)});
+  for (const std::string write :
+       {"SET k 2", "MULTI\nDEL k\nEXEC", "EVAL \"redis.call('DEL', 'k')\" 0"})
+    EXPECT_TRUE(client.Patiently(write).contains("NOREPLICAS")) << write;
+  EXPECT_EQ(client.Patiently("EVAL 'return 1' 0\nACL SETUSER u\nCONFIG SET maxmemory 1gb\nGET k"),
+            ":1\r\n+OK\r\n+OK\r\n$1\r\n1\r\n");
+  EXPECT_EQ(At(leader).Patiently("EVAL \"return redis.call('GET', 'k')\" 0"), "$1\r\n1\r\n");
+  At(leader)("CONFIG SET min-replicas-max-lag 0");
+  EXPECT_EQ(client.Patiently("SET k 2"), "+OK\r\n");
 }
 
 TEST_F(FollowerClients, InfoHasTheFieldsOfMonitors) {

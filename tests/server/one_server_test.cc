@@ -55,6 +55,7 @@ TEST_F(OneServer, CountsStayExactThroughLostLinksAndNewLeaders) {
     if (listeners.empty() || rng.OneIn(3, 5)) {
       listeners.emplace_back(At(at))("SUBSCRIBE c");
     } else {
+      while (listeners.back().socket.session->output_held) group.Advance(10'000);
       listeners.back()("UNSUBSCRIBE c");
       listeners.pop_back();
     }
@@ -67,6 +68,31 @@ TEST_F(OneServer, CountsStayExactThroughLostLinksAndNewLeaders) {
     const std::string at_once = asker("PUBSUB NUMSUB c");
     ASSERT_EQ(at_once + After(300'000, asker), Count(listeners.size())) << step;
   }
+}
+
+TEST_F(OneServer, ASubscriptionIsConfirmedWhenTheOtherNodesCountIt) {
+  group.at(follower).SetLinkDelay(20'000);
+  const Client listener = At(third);
+  EXPECT_EQ(listener("SUBSCRIBE c"), "");
+  EXPECT_EQ(At(leader)("PUBLISH c early"), ":1\r\n");
+  EXPECT_EQ(listener("SUBSCRIBE d"), "");
+  EXPECT_EQ(After(25'000, listener),
+            "*3\r\n$9\r\nsubscribe\r\n$1\r\nc\r\n:1\r\n" + Multibulk({"message", "c", "early"}));
+  EXPECT_EQ(At(follower)("PUBLISH c m"), ":1\r\n");
+  EXPECT_NE(After(25'000, listener), "");
+  EXPECT_EQ(listener("UNSUBSCRIBE c"), "");
+  EXPECT_NE(After(25'000, listener), "");
+  EXPECT_EQ(At(follower)("PUBLISH c m"), ":0\r\n");
+  const Client cluster{group, group.at(third), group.at(third).Connect()};
+  EXPECT_NE(cluster("SUBSCRIBE c"), "");
+}
+
+TEST_F(OneServer, ASilentNodeDelaysOnlyTheFirstSubscription) {
+  group.Lose(NodeId(follower), NodeId(third));
+  const Client listener = At(third);
+  EXPECT_EQ(listener("SUBSCRIBE c"), "");
+  EXPECT_NE(After(300'000, listener), "");
+  EXPECT_NE(At(third)("SUBSCRIBE c"), "");
 }
 
 TEST_F(OneServer, ACutOffNodeIsLeftOutOnlyAfterItHasClosedItsSubscribers) {
@@ -135,13 +161,13 @@ TEST_F(OneServer, ANewLeaderCorrectsTheLoggedCounts) {
   EXPECT_EQ(group.at(third).node().machine().Digest(), group.at(leader).node().machine().Digest());
 }
 
-TEST_F(OneServer, AnIdOfAnotherNodeNamesNobody) {
+TEST_F(OneServer, AnIdOfAnotherNodeNamesNobodyHere) {
   std::set<uint64_t> ids;
   for (uint64_t i = 0; i < 90; ++i)
     EXPECT_TRUE(ids.insert(At(1 + i % 3).socket.session->id).second);
   const std::string id = std::to_string(At(third).socket.session->id);
-  EXPECT_EQ(At(follower)("CLIENT KILL ID " + id + " SKIPME no\nCLIENT UNBLOCK " + id),
-            ":0\r\n:0\r\n");
+  const Client cluster{group, group.at(follower), group.at(follower).Connect()};
+  EXPECT_EQ(cluster("CLIENT KILL ID " + id + " SKIPME no\nCLIENT UNBLOCK " + id), ":0\r\n:0\r\n");
   EXPECT_TRUE(At(follower)("CLIENT TRACKING ON REDIRECT " + id).starts_with("-ERR"));
 }
 

@@ -175,6 +175,12 @@ TEST(PeerWire, MessagesHaveTheseBytes) {
   for (const auto& [message, body] : golden) ExpectBytes(message, body);
 }
 
+TEST(PeerWire, MessagesOfLevel14HaveTheseBytes) {
+  using namespace std::string_literals;
+  ExpectBytes(SubscriberSync{7, true}, "\x35\7\0\0\0\0\0\0\0\1"s);
+  ExpectBytes(KeyCounts{{{2, 300, 3, 4, 5}}}, "\x36\1\2\xac\2\3\4\5");
+}
+
 TEST(PeerWire, PagesOfUsesHaveTheseBytes) {
   using namespace std::string_literals;
   ExpectBytes(UseQuery{{1, 2, 3}}, "\x2e\1\2\3");

@@ -188,24 +188,23 @@ TEST_F(RedisConfig, CommandLinesOfComposeFiles) {
 
 // Their value cannot be had here, but the server can serve.
 TEST_F(RedisConfig, ValuesThatOnlyRedisHas) {
-  EXPECT_EQ(
-      LoadFile("databases 64\nloglevel nothing\nmaxmemory-policy allkeys-lrm\n"
-               "maxmemory-clients 0\ncommandlog-reply-larger-than 1mb\nmin-slaves-to-write 1\n"),
-      "ok");
+  EXPECT_EQ(LoadFile("databases 64\nloglevel nothing\nmaxmemory-policy allkeys-lrm\n"
+                     "maxmemory-clients 0\ncommandlog-reply-larger-than 1mb\n"),
+            "ok");
   EXPECT_EQ(config_.databases, 16U);
   EXPECT_EQ(FindDirective("maxmemory-policy")->get(config_), "allkeys-lru");
   EXPECT_EQ(
       WhatDiffers(line_),
       "not as in Redis: databases 64 (there are 16: SELECT takes 0 to 15); loglevel nothing "
       "(warnings are always written); maxmemory-policy allkeys-lrm (keys without recent reads "
-      "go first, as with lru); min-replicas-to-write 1 (a write is always acknowledged when a "
-      "majority of the voters has it on disk. That number cannot be changed)");
+      "go first, as with lru)");
 }
 
 // Each would let in more clients than before, or lose the data that clients expect.
 TEST_F(RedisConfig, WhatIsRefused) {
   for (const char* line :
-       {"rename-command CONFIG other", "slaveof 10.0.0.1 6379", "sentinel monitor m 1 2 3"}) {
+       {"rename-command CONFIG other", "slaveof 10.0.0.1 6379", "sentinel monitor m 1 2 3",
+        "preload-file rdb:/a.rdb", "tls-expected-peer-name db"}) {
     const std::string answer = LoadFile(std::string(line) + "\n");
     EXPECT_TRUE(answer.starts_with("a.conf:1: '")) << line << ": " << answer;
   }

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A standalone client of several shards sees all of them, or gets an error.
-#include <algorithm>
-
 #include "store/keyspace/script_cache.h"
 #include "tests/server/sharded_nodes.h"
 
@@ -11,13 +9,6 @@ namespace {
 
 class ShardScope : public ShardedNodes {
  protected:
-  ShardScope()
-      : ShardedNodes([](Config& config) {
-          // The other nodes must follow the decisions of these.
-          config.proxy_all_events = config.node_id <= NodeId(2) || config.node_id == NodeId(7);
-          config.proxy_role = ProxyRole::kStandalone;
-        }) {}
-
   static bool IsRefused(const std::string& reply) {
     return reply.find("this cluster has several shards") != std::string::npos;
   }
@@ -58,16 +49,45 @@ TEST_F(ShardScope, APatternMayNameASlotOfTheShard) {
   EXPECT_PRED1(IsRefused, client(InScript("SCAN 0 MATCH {b}* MATCH *")));
 }
 
-TEST_F(ShardScope, OtherPortsAndSettingsCoverOneShard) {
-  group.at(7).config().proxy_role = ProxyRole::kAny;
-  group.at(Leader()).config().proxy_all_events = true;
-  for (const Client& client : {At(Leader(), PortKind::kCluster), At(4), At(7)})
-    EXPECT_EQ(client(InScript("FLUSHDB") + "\nCLIENT TRACKING ON BCAST"), "+OK\r\n+OK\r\n");
-  const auto is_warning = [](const std::string& line) {
-    return line.find("see proxy-all-events") != std::string::npos;
-  };
-  EXPECT_EQ(std::ranges::count_if(group.at(4).logged(), is_warning), 1);
-  EXPECT_EQ(std::ranges::count_if(group.at(1).logged(), is_warning), 0);
+TEST_F(ShardScope, TheClusterPortCoversOneShard) {
+  EXPECT_EQ(At(Leader(), PortKind::kCluster)(InScript("FLUSHDB") + "\nCLIENT TRACKING ON BCAST"),
+            "+OK\r\n+OK\r\n");
+}
+
+TEST_F(ShardScope, InfoAddsUpTheKeysOfAllShardsWithoutWaiting) {
+  At(1)("SET a 1 EX 1000\nSET b 1\nSET c 1 EX 3000\nSELECT 2\nSET a 1");
+  group.Advance(500'000);
+  group.Cut({NodeId(7)});
+  const std::string info = At(Follower())("INFO keyspace");
+  EXPECT_TRUE(info.contains("db0:keys=3,expires=2,avg_ttl=2000000,")) << info;
+  EXPECT_TRUE(info.contains("db2:keys=1,expires=0,")) << info;
+  EXPECT_TRUE(At(Leader(), PortKind::kCluster)("INFO keyspace").contains("db0:keys=1,"));
+  EXPECT_TRUE(
+      At(1)(InScript("INFO keyspace")).contains("Keyspace\r\nmissing_slots:7365-16383\r\n"));
+}
+
+TEST_F(ShardScope, WaitCountsInTheShardsOfTheClientsWrites) {
+  const Client client = At(Follower());
+  EXPECT_EQ(client("SET a 1\nSET b 1\nWAIT 2 0\nWAITAOF 1 2 0"),
+            "+OK\r\n+OK\r\n:2\r\n*2\r\n:1\r\n:2\r\n");
+  group.Cut({NodeId((group.at(4).node().member().core().leader().value() % 3) + 4)});
+  group.Advance(3'000'000);
+  EXPECT_EQ(client("SET a 2\nWAIT 2 100"), "+OK\r\n");
+  EXPECT_EQ(client.After(200'000), ":1\r\n");
+  EXPECT_EQ(client("WAIT 1 0\nSET b 2\nWAIT 2 0"), ":1\r\n+OK\r\n:2\r\n");
+}
+
+TEST_F(ShardScope, ARetiredShardSendsSentinelClientsToAnotherOne) {
+  DrainThirdShard();
+  const Client admin = At(7, PortKind::kCluster);
+  const std::string reply = admin("RAFT RETIRE");
+  ASSERT_EQ((reply + admin.After(3'000'000)).substr(0, 5), "+OK\r\n");
+  for (const std::string question :
+       {"GET-MASTER-ADDR-BY-NAME mymaster", "MASTERS", "MASTER mymaster", "REPLICAS mymaster",
+        "SENTINELS mymaster"}) {
+    const std::string named = At(7)("SENTINEL " + question);
+    EXPECT_TRUE(named.contains("10.0.0.") && !named.contains("10.0.0.7")) << named;
+  }
 }
 
 TEST_F(ShardScope, BroadcastTrackingNeedsPrefixesOfTheNodesShard) {
@@ -118,10 +138,7 @@ TEST_F(ShardScope, ScriptsOutliveTheirRetiredShard) {
 }
 
 TEST(ScopeOfOneShard, NothingIsRefused) {
-  OneNode one([](Config& config) {
-    config.proxy_all_events = true;
-    config.proxy_role = ProxyRole::kStandalone;
-  });
+  OneNode one;
   one.group().Advance(500'000);
   EXPECT_EQ(one.Send(one.Connect(PortKind::kProxy),
                      "EVAL \"return redis.call('flushdb')\" 0\nCLIENT TRACKING ON BCAST\n"),

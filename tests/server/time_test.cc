@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <format>
 #include <string>
 
 #include "tests/server/node_fixture.h"
@@ -127,6 +128,32 @@ TEST_F(Time, AReadThatMeetsAnOverdueKeyDoesNotWaitForThePulse) {
     EXPECT_EQ(Pulses(), before + 1);
     EXPECT_EQ(Ask(leader_, "DBSIZE"), ":0\r\n");
     group_.Advance(100'000);
+  }
+}
+
+TEST_F(Time, AnOverdueKeyIsNotListed) {
+  for (const uint64_t node : {leader_, follower_}) {
+    for (const std::string read : {"KEYS *", "SCAN 0", "RANDOMKEY"}) {
+      Ask(leader_, "SET first v PX 100\r\nSET second v PX 120");
+      group_.Advance(125'000);
+      const std::string reply = Ask(node, read);
+      EXPECT_TRUE(!reply.empty() && !reply.contains("second")) << read << ": " << reply;
+      group_.Advance(100'000);
+    }
+  }
+}
+
+TEST_F(Time, AListingWaitsOnlyOnceWhileKeysGoOnExpiring) {
+  std::string writes = "SET stays v";
+  for (int ms = 100; ms < 600; ++ms) writes += std::format("\r\nSET k{0} v PX {0}", ms);
+  Ask(leader_, writes);
+  for (uint64_t node = 1; node <= 3; ++node) group_.at(node).SetLinkDelay(2'000);
+  for (const std::string read : {"KEYS *", "EVAL_RO \"return redis.call('KEYS', '*')\" 0"}) {
+    group_.Advance(130'000);
+    TestClient& client = group_.at(follower_).Connect(PortKind::kProxy);
+    group_.at(follower_).Push(client, read + "\r\n");
+    group_.Advance(60'000);
+    EXPECT_TRUE(client.received.contains("stays") && !client.received.contains("k125")) << read;
   }
 }
 

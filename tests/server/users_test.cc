@@ -208,7 +208,8 @@ class NodePasswords : public ThreeNodes {
 };
 
 TEST_F(NodePasswords, CountUntilTheGroupHasOne) {
-  EXPECT_EQ(At(1)("AUTH pw1\nCONFIG SET requirepass one\nACL SETUSER app"),
+  const Client at_port{group, group.at(1), group.at(1).Connect()};
+  EXPECT_EQ(at_port("AUTH pw1\nCONFIG SET requirepass one\nACL SETUSER app"),
             "+OK\r\n+OK\r\n+OK\r\n");
   EXPECT_EQ(At(1)("AUTH one\nINCR n"), "+OK\r\n:1\r\n");
   EXPECT_EQ(At(2)("AUTH pw2\nINCR n"), "+OK\r\n:2\r\n");

@@ -187,7 +187,7 @@ TEST_F(WaiterOrder, APausedOrClosedClientHoldsUpNobody) {
   const Client paused = Waits(follower, "BLPOP l 0");
   const Client closed = Waits(third, "BLPOP l 0");
   const Client next = Waits(leader, "BLPOP l 0");
-  At(follower)("CLIENT PAUSE 100000 WRITE");
+  Exchange(group, paused.node, paused.node.Connect(), "CLIENT PAUSE 100000 WRITE\n");  // only there
   closed.node.Disconnect(closed.socket);
   At(leader)("RPUSH l a");
   EXPECT_EQ(next.Heard(), Popped("l", "a"));

@@ -7,6 +7,7 @@
 
 #include "server/node/acl/client_line.h"
 #include "server/node/audit/audit_log.h"
+#include "server/node/topology/host_health.h"
 #include "store/command/index.h"
 #include "store/entry/as_user.h"
 #include "store/entry/exec.h"
@@ -40,13 +41,14 @@ bool Accepts(const store::User& user, const store::UserPast* past, const Login& 
 }  // namespace
 
 Access::Access(Surroundings& around, const store::CommandIndex& index, Statistics& stats,
-               Sessions& sessions, const Monitors& monitors, AuditLog& audit,
-               const raft::Restart& restart, const disk::StoredLog& stored)
+               Sessions& sessions, const Monitors& monitors, const HostHealth& health,
+               AuditLog& audit, const raft::Restart& restart, const disk::StoredLog& stored)
     : around_(around),
       index_(index),
       stats_(stats),
       sessions_(sessions),
       monitors_(monitors),
+      health_(health),
       audit_(audit),
       names_users_(!around.config().users.empty()) {
   store::ReplaceUsers(configured_, around.config().users);
@@ -118,8 +120,10 @@ bool Access::Admit(Session& session, Login login) {
     const auto user = store::FindUser(table(), login.name);
     const store::UserPast* const past = around_.machine().shared_changes().PastOf(login.name);
     if (user == nullptr || !Accepts(*user, past, login)) return false;
-    if (login.time == 0 && !LogsInElsewhere(session.source))
+    if (login.time == 0 && !LogsInElsewhere(session.source)) {
       login.time = store::StampTimeOf(around_.member().log_time());
+      session.logged_in_at = around_.now().boot_us;
+    }
     if (!login.far) {
       login.version = past == nullptr ? 0 : past->version;
       login.former_version =
@@ -192,7 +196,8 @@ void Access::Renew() {
       Welcome(*session);
       continue;
     }
-    if (own_change && !remote) session->Confirm();
+    // A client may have used only other shards, whose replies confirm nothing here.
+    if (!remote && (own_change || health_.WasFreshAfter(session->logged_in_at))) session->Confirm();
     Readmit(*session);
   }
 }

@@ -31,13 +31,14 @@
 namespace kvorum::server {
 
 class AuditLog;
+class HostHealth;
 
 // The node's thread.
 class Access {
  public:
   // `restart`: the log with which the node starts.
   Access(Surroundings& around, const store::CommandIndex& index, Statistics& stats,
-         Sessions& sessions, const Monitors& monitors, AuditLog& audit,
+         Sessions& sessions, const Monitors& monitors, const HostHealth& health, AuditLog& audit,
          const raft::Restart& restart, const disk::StoredLog& stored);
 
   // The group's users. While it has none, those of this node's configuration.
@@ -116,6 +117,7 @@ class Access {
   Statistics& stats_;
   Sessions& sessions_;
   const Monitors& monitors_;
+  const HostHealth& health_;
   AuditLog& audit_;
   store::UserTable configured_;
   bool names_users_ = false;

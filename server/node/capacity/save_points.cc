@@ -14,7 +14,7 @@ void SavePoints::SaveIfDue() {
   const Micros now = around_.now().boot_us;
   // Do not repeat a failed attempt at once.
   if (asked_at_ != 0 && now - asked_at_ < kSaveAgainUs) return;
-  const Micros since = std::max(member.taker().stats().finished_at.Get(), started_at_);
+  const Micros since = std::max(member.taker().stats().finished_at.Get(), around_.started_at());
   const Index saved = member.core().snapshot().index;
   const uint64_t changes = member.applied() - std::min(member.applied(), saved);
   const bool due = std::any_of(config.save.begin(), config.save.end(), [&](const SavePoint& one) {

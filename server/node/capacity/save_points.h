@@ -13,7 +13,7 @@ namespace kvorum::server {
 // The node's thread.
 class SavePoints {
  public:
-  SavePoints(Surroundings& around, Micros now) : around_(around), started_at_(now) {}
+  explicit SavePoints(Surroundings& around) : around_(around) {}
 
   // Once a turn.
   void SaveIfDue();
@@ -34,7 +34,6 @@ class SavePoints {
 
  private:
   Surroundings& around_;
-  Micros started_at_;
   Micros asked_at_ = 0;
   Micros tell_at_ = 0;
   Index bgsave_index_;

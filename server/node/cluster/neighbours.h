@@ -95,6 +95,10 @@ class Neighbours {
   // Among those reasons, the ones under which its shard may go on with a leader and with slots.
   // Null: none.
   [[nodiscard]] const char* Outcast() const;
+  // No other member of this shard serves clients either.
+  [[nodiscard]] bool IsShardClosed() const {
+    return groups_.IsRetired() || groups_.IsSuperseded() || Outcast() != nullptr;
+  }
   [[nodiscard]] bool Yields() const { return rivals_.yields(); }
   // Whether clients of such a port may write here, so that INFO, ROLE and HELLO say "master". A
   // follower carries the writes of its proxy port to the leader, as long as it reaches one.

@@ -41,7 +41,7 @@ struct ForwardedCommand {
   std::string login{};  // Login::Encode
   Index token{};        // of a relayed command (server/node/cross_shard/fences.h); 0: none
   std::optional<Caller> caller{};  // nothing: as before
-  bool refuses_partial = false;    // server/node/session/one_server.h
+  bool refuses_partial = false;    // see AcrossGroups
 };
 // `term` is that of the leader that is meant. A leader of another term refuses. `repeated`: these
 // commands were sent before over a link that broke, so a refusal would no longer mean "not
@@ -166,7 +166,7 @@ struct HostReport {
   uint16_t level = 0;         // in force; 0: the sender has not caught up yet
   Index token;                // for commands that are relayed to the sender; 0: none
   bool healthy = false;       // server/node/topology/host_health.h
-  bool wants_events = false;  // proxy-all-events
+  bool wants_events = false;  // server/node/push/far_events.h
   store::SharedHashes stamped{};
   friend bool operator==(const HostReport&, const HostReport&) = default;
 };
@@ -303,6 +303,25 @@ struct SubscriberReport {
   std::vector<NodeId> absent{};  // Liveness::Absent
 };
 
+// Follows the reports that a client waits for. The receiver sends it back as an answer
+// (server/node/push/subscription_holds.h).
+struct SubscriberSync {
+  uint64_t round = 0;
+  bool is_answer = false;
+};
+
+// From a leader to the nodes of other shards, for INFO (server/node/topology/key_counts.h).
+struct KeyCounts {
+  struct Database {
+    uint8_t number = 0;
+    uint64_t keys = 0;
+    uint64_t with_ttl = 0;
+    uint64_t average_ttl_ms = 0;
+    uint64_t with_field_ttls = 0;
+  };
+  std::vector<Database> databases;  // those with keys
+};
+
 // What an entry publishes, for a node of another shard (server/node/push/far_messages.h).
 // `message.seen` is the entry, as a store::GroupRecord::version of `shard`.
 struct EntryMessage {
@@ -310,6 +329,7 @@ struct EntryMessage {
     kFirst,
     kRepeated,  // by a new leader
     kExpired,   // the same, but too old to be delivered
+    kProgress,  // no message: the sender has sent all keyspace events up to here
   };
   Branch shard;
   Term term;  // in which the sender has led
@@ -418,7 +438,8 @@ struct WaiterCalls {
 // The leader's reply to a blocking pop that it has not logged. The client goes on waiting.
 inline constexpr std::string_view kNotItsTurn = "-TRYAGAIN other clients wait longer\r\n";
 
-// CLIENT LIST or KILL for the receiver's own clients (server/node/cluster/client_survey.h).
+// A CLIENT command for the receiver's own clients (server/node/cluster/client_survey.h). Without
+// one, it asks for the receiver's clock.
 struct ClientQuery {
   uint64_t id = 0;
   std::vector<std::string> argv;
@@ -443,6 +464,6 @@ using PeerMessage =
                  RivalAddress, SnapshotNotice, LinkProbe, SubscriberQuery, SubscriberReport,
                  EntryMessage, UpgradeHold, LastBackup, SlotPiece, SlotAck, MemoryOverhead, Waiters,
                  WaiterCalls, ClientQuery, ClientAnswer, CommitWish, CommitNotice, UseQuery,
-                 UseAnswer, NumberedMessage, MessageReceipt>;
+                 UseAnswer, NumberedMessage, MessageReceipt, SubscriberSync, KeyCounts>;
 
 }  // namespace kvorum::server

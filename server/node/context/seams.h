@@ -96,8 +96,7 @@ class Host {
     kClientMemory,
     kDroppedMessages,
     kHalfDoneScript,
-    kLongScript,
-    kPartialResult
+    kLongScript
   };
   virtual void LogRarely(Nuisance /*kind*/, std::string_view line) { Log(Level::kWarning, line); }
   // `loglevel` is the directive's value.

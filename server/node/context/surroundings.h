@@ -41,6 +41,9 @@ class Surroundings {
   [[nodiscard]] replica::Stopwatch& stopwatch() const { return seams_.stopwatch; }
   [[nodiscard]] EntryArchive* archive() const { return seams_.archive; }     // may be null
   [[nodiscard]] disk::Files* directory() const { return seams_.directory; }  // may be null
+  [[nodiscard]] const disk::Acquaintances* acquaintances() const {           // may be null
+    return seams_.acquaintances;
+  }
   // The incarnation with which this node has met that id. 0: never met.
   [[nodiscard]] uint64_t IncarnationOf(NodeId id) const {
     return seams_.acquaintances == nullptr ? 0 : seams_.acquaintances->KnownAs(id);

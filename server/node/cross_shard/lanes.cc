@@ -50,6 +50,7 @@ void Lanes::Take(Session& session, const Request& request, const store::CommandR
     Lane& lane = client.lanes[{part.shard, part.as_node}];
     if (lane.open.empty()) Prepare(lane, session, part, plan.by_shard);
     lane.session->across.refuses_partial = session.across.refuses_partial;
+    if (row.route == store::Route::kWrite) session.across.written.insert(part.shard);
     lane.open.emplace_back(task, i);
     inner_.Send(*lane.session, {.argv = std::move(part.argv),
                                 .database = request.database,

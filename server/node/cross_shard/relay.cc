@@ -6,7 +6,6 @@
 
 #include "resp/reply_reader.h"
 #include "server/config/limits.h"
-#include "server/node/session/one_server.h"
 #include "store/command/timeout.h"
 #include "store/entry/exec.h"
 

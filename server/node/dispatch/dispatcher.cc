@@ -317,7 +317,7 @@ const char* Dispatcher::Gate(const Session& session, const store::CommandRow& ro
   }
   // Clients ask CLUSTER commands on this port to find out whether they need slots: they do not. And
   // the port promises the newest data, so it refuses READONLY. Some clients compare the whole text.
-  if (session.kind == PortKind::kProxy && row.topic() == store::Topic::kCluster) {
+  if (session.kind == PortKind::kProxy && row.scope == store::Scope::kClusterPort) {
     return "ERR This instance has cluster support disabled";
   }
   if (const char* const outcast = neighbours_.Outcast();
@@ -331,6 +331,10 @@ const char* Dispatcher::Gate(const Session& session, const store::CommandRow& ro
         (row.name == "subscribe" || row.name == "psubscribe"))) {
     return neighbours_.Retired().data();
   }
+  // Nor does it hear of revoked passwords, so it must not act on the others' clients.
+  if (row.scope == store::Scope::kAllClients && session.IsStandalone() &&
+      !neighbours_.Retired().empty())
+    return neighbours_.Retired().data();
   if (!around_.member().core().IsLeader()) return nullptr;  // the leader decides the rest
   if (row.route != store::Route::kWrite) return nullptr;
   return room_.Refusal(row, argv, database);

@@ -4,7 +4,8 @@
 #include <algorithm>
 
 #include "disk/files.h"
-#include "server/node/session/one_server.h"
+#include "server/node/session/client_tracking.h"
+#include "store/command/shard_scope.h"
 
 namespace kvorum::server {
 
@@ -51,8 +52,8 @@ void OwnershipChanges::FollowLog() {
   notifications_.Divided();
   // These clients would keep stale values. They get an error when they ask for BCAST again.
   for (const auto& [id, session] : sessions_.all()) {
-    if (session->tracking == nullptr || !ExpectsOneServer(around_.config(), *session) ||
-        !TracksOtherShards(*session->tracking, own))
+    if (session->tracking == nullptr || !session->IsStandalone() ||
+        store::OwnsPrefixes(own, session->tracking->prefixes))
       continue;
     sessions_.Close(*session, Closing::kAfterReplies);
     if (Session* const listener = sessions_.FindClient(session->tracking->redirect))

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/node/dispatch/router.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -52,18 +53,20 @@ bool Router::IsStaleScript(const Session& session, const Request& request,
          around_.machine().meets_minimum() && Redirection(session, row, request.argv).has_value();
 }
 
+// Puts the text of an EVAL into the cache, once. True: that is under way.
+bool Router::AwaitsCaching(Session& session, const Request& request, const store::CommandRow& row) {
+  if (row.script != store::ScriptBy::kText || around_.machine().HasScript(request.argv[1]))
+    return false;
+  if (!session.retries.AwaitsScript(request.sequence)) scripts_.Load(session, request);
+  return scripts_.IsLoading(session, request);
+}
+
 // After READONLY, a follower redirects a script only when it reaches a write. It uses a read
 // point if it can, because some libraries send READONLY to the node that they take for the leader.
 Verdict Router::RunStaleScript(Session& session, const Request& request,
                                const store::CommandRow& row) {
-  const store::Machine& machine = around_.machine();
   // The client may use the script's SHA-1 next.
-  const bool needs_caching =
-      row.script == store::ScriptBy::kText && !machine.HasScript(request.argv[1]);
-  if (needs_caching && !session.retries.AwaitsScript(request.sequence))
-    scripts_.Load(session, request);
-  if (needs_caching && scripts_.IsLoading(session, request))
-    return sessions_.Stalled(session, Stall::kSoon);
+  if (AwaitsCaching(session, request, row)) return sessions_.Stalled(session, Stall::kSoon);
   if (session.Owed() && session.queue.had_write()) return sessions_.Stalled(session, Stall::kOrder);
   if (const auto tried = request.tried ? std::nullopt : TryAsRead(session, request, row))
     return *tried;
@@ -389,7 +392,30 @@ Verdict Router::RefuseUnlessItReads(Session& session, const Request& request,
   return tried ? *tried : Reject(session, request, row, refusal);
 }
 
+// min-replicas-to-write. Operators and the node itself may still write.
+bool Router::LacksFollowers(const Session& session, const Request& request,
+                            const store::CommandRow& row) const {
+  const Config& config = around_.config();
+  if (config.min_replicas == 0 || config.min_replicas_lag_s == 0) return false;
+  const raft::Core& core = around_.member().core();
+  const Micros heard_since = around_.now().boot_us - Micros{config.min_replicas_lag_s} * 1'000'000;
+  const auto is_reached = [&](NodeId id) {
+    const raft::Progress* const progress = core.ProgressOf(id);
+    return progress != nullptr && progress->last_heard() >= heard_since &&
+           around_.wire().IsConnected(id);
+  };
+  return std::ranges::count_if(core.configuration().Members(), is_reached) < config.min_replicas &&
+         !row.Has(store::kFlagAdmin) && !session.login.name.empty() &&
+         around_.machine().MayChange(row, request.argv);
+}
+
 Verdict Router::Propose(Session& session, const Request& request, const store::CommandRow& row) {
+  if (LacksFollowers(session, request, row)) {
+    // A new script could run only in the log.
+    if (AwaitsCaching(session, request, row)) return sessions_.Stalled(session, Stall::kSoon);
+    return RefuseUnlessItReads(session, request, row,
+                               "NOREPLICAS Not enough good replicas to write.");
+  }
   Scheduler& scheduler = sessions_.scheduler();
   const size_t bytes = request.bytes();
   const uint64_t disk_bytes = room_.DiskBytes(row, request.argv, bytes);

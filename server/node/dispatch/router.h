@@ -115,6 +115,9 @@ class Router {
   Verdict RunWrite(Session& session, const Request& request, const store::CommandRow& row);
   Verdict RefuseUnlessItReads(Session& session, const Request& request,
                               const store::CommandRow& row, std::string_view refusal);
+  bool AwaitsCaching(Session& session, const Request& request, const store::CommandRow& row);
+  [[nodiscard]] bool LacksFollowers(const Session& session, const Request& request,
+                                    const store::CommandRow& row) const;
   Verdict Propose(Session& session, const Request& request, const store::CommandRow& row);
   [[nodiscard]] bool MayBeginBlocking(Session& session, const Request& request,
                                       const store::CommandRow& row);

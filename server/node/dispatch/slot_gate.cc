@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "server/node/cluster/client_survey.h"
 #include "server/node/cluster/neighbours.h"
 #include "server/node/cross_shard/fences.h"
 #include "server/node/cross_shard/lane_plans.h"
@@ -13,7 +14,6 @@
 #include "server/node/dispatch/router.h"
 #include "server/node/execute/blocked_clients.h"
 #include "server/node/forward/guests.h"
-#include "server/node/session/one_server.h"
 #include "server/node/session/split_risks.h"
 #include "server/node/topology/shard_map_cache.h"
 #include "store/command/call.h"
@@ -30,8 +30,8 @@ constexpr std::string_view kErrShardChannel =
 route::Command RouteCommandOf(const Session& session, const Request& request,
                               const store::CommandRow& row, bool queued) {
   using Form = route::Command::Form;
-  const bool of_node =
-      row.route == store::Route::kLocal && (!row.TakesKeys() || row.Has(store::kFlagAnySlot));
+  const bool of_node = row.route == store::Route::kLocal && !session.across.only &&
+                       (!row.TakesKeys() || row.Has(store::kFlagAnySlot));
   route::Command command{
       .needs_shard = !of_node && session.authenticated && session.kind != PortKind::kSentinel,
       .writes = row.route == store::Route::kWrite,
@@ -152,6 +152,7 @@ struct SlotGate::Actions {
     if (IsBroadcast()) return gate.ways_.broadcast.Run(session, request, row, /*elsewhere=*/true);
     if (row.Has(store::kFlagWhileSubscribed))
       return gate.router_.Refuse(session, request, kErrShardChannel);
+    if (row.route == store::Route::kWrite) session.across.written.insert(to.shard);
     if (session.blocked == nullptr) return gate.ways_.relay.Take(session, request, row, *host);
     // Its keys were watched here, and may have changed there.
     if (session.blocked->exec && !session.watched.empty()) return Abort();
@@ -250,8 +251,7 @@ std::optional<Verdict> SlotGate::Decide(Session& session, const Request& request
   const route::Command command = RouteCommandOf(session, request, row, /*queued=*/false);
   NoteRisks(session, request, row, command);
   if (IsOwnClient(session.source))
-    session.across.refuses_partial =
-        ownership_.IsSharded() && ExpectsOneServer(around_.config(), session);
+    session.across.refuses_partial = ownership_.IsSharded() && session.IsStandalone();
   route::Client client = RouteClientOf(session, row);
   const Index floor = command.writes ? ways_.fences.Refuses(session) : Index();
   client.must_return |= floor != Index() || (command.writes && MissesSplit(session));
@@ -262,6 +262,10 @@ std::optional<Verdict> SlotGate::Decide(Session& session, const Request& request
 
 std::optional<std::string> SlotGate::Queue(Session& session, const Request& request,
                                            const store::CommandRow& row) {
+  if (row.scope == store::Scope::kAllClients && ways_.survey.ReachesOthers(session)) {
+    return "ERR a transaction cannot wait for the clients of other nodes: send this command by "
+           "itself, or to the cluster port for this node's clients";
+  }
   const route::Command command = RouteCommandOf(session, request, row, /*queued=*/true);
   NoteRisks(session, request, row, command);
   const route::Client client = RouteClientOf(session, row);

@@ -18,6 +18,7 @@ namespace kvorum::server {
 
 class BlockedClients;
 class Carrier;
+class ClientSurvey;
 class Fences;
 class Guests;
 class Lanes;
@@ -43,6 +44,7 @@ class SlotGate {
     Lanes& lanes;
     ShardBroadcast& broadcast;
     SearchFanOut& search;
+    const ClientSurvey& survey;
   };
 
   SlotGate(Surroundings& around, const SlotOwnership& ownership, Statistics& stats,

@@ -8,7 +8,6 @@
 #include "raft/limits.h"
 #include "server/config/limits.h"
 #include "server/node/capacity/capture_budget.h"
-#include "server/node/session/one_server.h"
 #include "store/command/opcode.h"
 #include "store/entry/as_user.h"
 

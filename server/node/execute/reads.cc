@@ -8,7 +8,6 @@
 #include "base/check.h"
 #include "server/config/limits.h"
 #include "server/node/execute/command_timer.h"
-#include "server/node/session/one_server.h"
 #include "store/command/opcode.h"
 #include "store/entry/slot_use.h"
 #include "store/keyspace/function_libraries.h"
@@ -169,7 +168,12 @@ Reads::Outcome Reads::Execute(const Moment& moment, Session& session, const Requ
   std::unique_ptr<store::SlicedRead>& sliced = session.queue.sliced_read();
   const store::ReadMode mode{!session.no_touch, session.across.refuses_partial, moment.exact,
                              row.Has(store::kFlagSliced) ? &sliced : nullptr};
-  const bool exact = around_.machine().Read(row, request.argv, request.database, moment.time, reply,
+  // By a later time, each try could meet a further key that has just expired.
+  const bool may_list = row.Has(store::kFlagWholeDatabase) || row.script != store::ScriptBy::kNone;
+  const UnixMs time = may_list && !moment.exact
+                          ? session.retries.TimeOfFirstTry(request.sequence, moment.time)
+                          : moment.time;
+  const bool exact = around_.machine().Read(row, request.argv, request.database, time, reply,
                                             &inner_, session.login.limits.get(), mode);
   const Micros took = timer.Stop(replies_.reply_bytes());
   scheduler.NoteRun(session.account, cost, took, replies_.reply_bytes());

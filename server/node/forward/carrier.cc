@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "server/config/limits.h"
-#include "server/node/session/one_server.h"
 #include "store/entry/envelope.h"
 #include "store/users/user.h"
 

@@ -17,6 +17,7 @@ ClusterSubscribers::ClusterSubscribers(Surroundings& around, const SlotOwnership
       sessions_(sessions),
       own_(own),
       feed_(around, liveness, own),
+      holds_(around, groups, sessions, feed_, start),
       last_stream_(Rng(start).Next()) {
   own.Observe([this](Subject subject, std::string_view name, int64_t change) {
     feed_.Changed(subject, name, change);
@@ -160,6 +161,7 @@ bool ClusterSubscribers::OnReport(NodeId from, SubscriberReport report) {
 
 void ClusterSubscribers::OnLinkReset(NodeId peer) {
   feed_.OnLinkReset(peer);
+  holds_.OnLinkReset(peer);
   if (const auto found = copies_.find(peer); found != copies_.end()) Restart(found->second);
 }
 
@@ -203,6 +205,7 @@ void ClusterSubscribers::Ask(bool repeats) {
 bool ClusterSubscribers::Tend() {
   constexpr Micros kTickUs = 100'000;
   feed_.Send();
+  const bool released = holds_.Tend();
   const bool ticks = around_.now().boot_us >= tick_at_;
   if (ticks) {
     tick_at_ = around_.now().boot_us + kTickUs;
@@ -212,11 +215,13 @@ bool ClusterSubscribers::Tend() {
   }
   if (wants_round_) ++asked_;
   if (std::exchange(wants_round_, false) || ticks) Ask(ticks);
-  return (std::exchange(has_answers_, false) || ticks) && std::exchange(has_waiters_, false);
+  const bool has_news = std::exchange(has_answers_, false) || ticks;
+  return (has_news && std::exchange(has_waiters_, false)) || released;
 }
 
 Micros ClusterSubscribers::NextWakeup() const {
-  return has_waiters_ ? std::min(tick_at_, feed_.NextWakeup()) : feed_.NextWakeup();
+  const Micros next = std::min(feed_.NextWakeup(), holds_.NextWakeup());
+  return has_waiters_ ? std::min(tick_at_, next) : next;
 }
 
 }  // namespace kvorum::server

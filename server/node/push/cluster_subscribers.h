@@ -10,6 +10,7 @@
 
 #include "server/node/cluster/liveness.h"
 #include "server/node/push/subscriber_feed.h"
+#include "server/node/push/subscription_holds.h"
 #include "server/node/session/sessions.h"
 #include "server/node/topology/shard_map_cache.h"
 #include "server/node/topology/slot_ownership.h"
@@ -34,6 +35,8 @@ class ClusterSubscribers final : public store::SubscriberView {
   [[nodiscard]] bool empty() const;
   // While it has a value, it gets all changes of these counts.
   [[nodiscard]] std::optional<ChangedCounts>& changes() { return changes_; }
+
+  [[nodiscard]] SubscriptionHolds& holds() { return holds_; }
 
   // Whether this client sees the subscribers of other nodes.
   [[nodiscard]] bool AreShownTo(const Session& session) const;
@@ -80,6 +83,7 @@ class ClusterSubscribers final : public store::SubscriberView {
   Sessions& sessions_;
   const PubSub& own_;
   SubscriberFeed feed_;
+  SubscriptionHolds holds_;
   std::map<NodeId, Copy> copies_;
   std::optional<ChangedCounts> changes_;
   uint64_t last_stream_;

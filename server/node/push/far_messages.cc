@@ -35,17 +35,13 @@ bool FarMessages::HasProposed(Index index) const {
   return std::ranges::count(led_, around_.member().core().log().TermAt(index)) > 0;
 }
 
-// At most once: if a node's link is full, it misses messages, like a slow client.
-bool FarMessages::HasRoom(NodeId to) const {
-  return around_.wire().IsConnected(to) && around_.wire().QueuedBytes(to) < kPublishedBytes;
-}
-
-EntryMessage FarMessages::OfEntry(const Published& message) const {
+EntryMessage FarMessages::OfEntry(Published message, Term term) {
   const store::GroupRecord& own = ownership_.own_shard();
-  EntryMessage one{own.branch, around_.member().core().log().TermAt(message.seen), Use::kFirst,
-                   message};
-  one.message.seen = store::GroupRecord::VersionOf(own.generation(), message.seen);
-  return one;
+  message.seen = store::GroupRecord::VersionOf(own.generation(), message.seen);
+  message.at = around_.now();
+  Place& logged = passed_[{own.branch, message.far_event}].logged;
+  logged = {message.seen, message.seen == logged.first ? logged.second + 1 : 1};
+  return {own.branch, term, Use::kFirst, std::move(message), logged.second};
 }
 
 void FarMessages::SendToOtherShards(const EntryMessage& message) {
@@ -60,14 +56,8 @@ void FarMessages::SendToOtherShards(const EntryMessage& message) {
 }
 
 void FarMessages::SendMessage(const Published& message) {
-  const store::GroupRecord& own = ownership_.own_shard();
-  const Index entry = store::GroupRecord::VersionOf(own.generation(), message.seen);
-  last_ = {entry, entry == last_.first ? last_.second + 1 : 1};
-  passed_[{own.branch, false}].logged = entry;
+  EntryMessage one = OfEntry(message, around_.member().core().log().TermAt(message.seen));
   if (!ownership_.HasShardRecord()) return;
-  EntryMessage one = OfEntry(message);
-  one.ordinal = last_.second;
-  one.message.at = around_.now();
   if (ownership_.IsShardedForExecution() && HasProposed(message.seen)) {
     RepeatAfterAdoption();
     RepeatOnce(one.term);
@@ -164,9 +154,12 @@ Published FarMessages::Accept(EntryMessage arrived) {
 bool FarMessages::Holds(Passed& passed, EntryMessage& arrived) {
   const Micros until = around_.now().boot_us + kHeldUs;
   if (passed.held.empty()) {
-    const bool is_new_leader = arrived.term > passed.term;
+    // A node that has just asked for events gets none from a former leader.
+    const bool is_new_leader =
+        arrived.term > passed.term && (passed.term != Term() || !arrived.message.far_event);
     passed.term = std::max(passed.term, arrived.term);
-    if (!is_new_leader || arrived.use == Use::kFirst || arrived.message.seen <= passed.logged ||
+    if (!is_new_leader || arrived.use == Use::kFirst || arrived.use == Use::kProgress ||
+        arrived.message.seen <= passed.logged.first ||
         Place(arrived.message.seen, arrived.ordinal) <= passed.delivered)
       return false;
     passed.held_until = until;
@@ -216,12 +209,20 @@ bool FarMessages::TakePlain(Passed& passed, NodeId from, const EntryMessage& arr
 }
 
 // The proposer's copy comes exactly once. So unless it was repeated, it is new, however late it is.
-bool FarMessages::TakeNumbered(Passed& passed, EntryMessage& arrived) const {
+bool FarMessages::TakeNumbered(Passed& passed, EntryMessage& arrived) {
   const Place place(arrived.message.seen, arrived.ordinal);
   const bool is_first = arrived.use == Use::kFirst;
   // A node of a new shard may have yet to apply the entries before the split.
   const bool may_be_logged = !is_first && arrived.shard == ownership_.own_shard().branch;
-  if (arrived.use == Use::kExpired || may_be_logged || place.first <= passed.logged) return false;
+  if (may_be_logged || place.first <= passed.logged.first) return false;
+  if (arrived.use == Use::kExpired || arrived.use == Use::kProgress) {
+    if (!arrived.message.far_event || place <= passed.delivered) return false;
+    passed.delivered = place;
+    const Now at = arrived.message.at;
+    if (arrived.use == Use::kExpired && (!event_gap_ || event_gap_->boot_us < at.boot_us))
+      event_gap_ = at;
+    return false;
+  }
   if (place <= passed.delivered) {
     arrived.message.is_overtaken = true;
     return is_first && passed.repeated.erase(place) == 0 &&
@@ -250,22 +251,6 @@ void FarMessages::FollowSplit() {
     outbox_.Send(message, founders_, Scope::kNamed);
   if (std::exchange(withheld_bytes_, 0) < kPublishedBytes) return;
   for (const NodeId id : founders_) outbox_.Lose(id);
-}
-
-void FarMessages::SendEvent(const Published& event) {
-  if (!has_listeners() || !HasProposed(event.seen)) return;
-  EntryMessage one = OfEntry(event);
-  one.message.far_event = true;
-  for (const NodeId id : groups_.event_listeners()) {
-    if (HasRoom(id)) around_.wire().SendToPeer(id, one);
-  }
-}
-
-void FarMessages::SendToListeners(Published event) {
-  event.far_event = true;
-  for (const NodeId id : groups_.event_listeners()) {
-    if (HasRoom(id)) around_.wire().SendToPeer(id, event);
-  }
 }
 
 }  // namespace kvorum::server

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Sends what an entry publishes to the nodes of other shards, which do not apply that entry:
-// messages of scripts, and keyspace notifications for nodes with proxy-all-events.
+// Sends the messages of scripts to the nodes of other shards, which do not apply their entries. It
+// receives such messages, and the keyspace notifications of server/node/push/far_events.h.
 //
 // The node that has proposed the entry sends them, even if it no longer leads. A later leader could
 // overtake it. So each leader first repeats the recent messages of scripts, and a receiver drops
@@ -35,13 +35,13 @@ class FarMessages {
 
   // Call it when the leader changes.
   void FollowLeadership();
-  // Call these while the entry `message.seen` is applied.
+  // Call it while the entry `message.seen` is applied.
   void SendMessage(const Published& message);
-  void SendEvent(const Published& event);
   // The entry that was just applied has published more than the change feed holds.
   void LoseMessages();
-  // For an event that no entry has caused.
-  void SendToListeners(Published event);
+  [[nodiscard]] bool HasProposed(Index index) const;
+  // Gives a message or an event its place. This node has it from the entry that it is applying.
+  [[nodiscard]] EntryMessage OfEntry(Published message, Term term);
   // Call it once a turn.
   void Tend();
   // `sender_shard` is that of `from`. Returns what this node's subscribers get.
@@ -50,7 +50,8 @@ class FarMessages {
   // The same for messages that were held. Call it once a turn.
   [[nodiscard]] std::vector<Published> TakeReleased();
   [[nodiscard]] Micros NextWakeup() const { return release_at_; }
-  [[nodiscard]] bool has_listeners() const { return !groups_.event_listeners().empty(); }
+  // Events of another shard are lost. None of them happened after this time.
+  [[nodiscard]] std::optional<Now> TakeEventGap() { return std::exchange(event_gap_, {}); }
 
  private:
   // A bounded queue of messages to be repeated, with the log's time.
@@ -70,7 +71,7 @@ class FarMessages {
     bool takes_repeats = false;
 
     Place delivered;           // the newest
-    Index logged;              // this node has had the messages up to there from its own log
+    Place logged;              // this node has had the messages up to there from its own log
     std::set<Place> repeated;  // delivered, but the proposer's copy may still come
 
     Term term;  // of the newest leader whose messages have come
@@ -81,9 +82,6 @@ class FarMessages {
     void Repeated(Place place);
   };
 
-  [[nodiscard]] bool HasProposed(Index index) const;
-  [[nodiscard]] EntryMessage OfEntry(const Published& message) const;
-  [[nodiscard]] bool HasRoom(NodeId to) const;
   void SendToOtherShards(const EntryMessage& message);
   void RepeatAfterAdoption();
   void RepeatOnce(Term term);
@@ -91,14 +89,13 @@ class FarMessages {
   bool Holds(Passed& passed, EntryMessage& arrived);
   Published Accept(EntryMessage arrived);
   static bool TakePlain(Passed& passed, NodeId from, const EntryMessage& arrived);
-  bool TakeNumbered(Passed& passed, EntryMessage& arrived) const;
+  bool TakeNumbered(Passed& passed, EntryMessage& arrived);
 
   Surroundings& around_;
   const SlotOwnership& ownership_;
   const ShardMapCache& groups_;
   MessageOutbox& outbox_;
   Micros release_at_ = std::numeric_limits<Micros>::max();
-  Place last_;            // of this shard's log
   std::deque<Term> led_;  // the last terms in which this process has led
   // During a split, the nodes of the new shard get no entries. If it fails, they get them all. So
   // their messages wait for its outcome.
@@ -116,6 +113,7 @@ class FarMessages {
   Term repeated_in_;
 
   std::map<std::pair<Branch, bool>, Passed> passed_;  // by shard and Published::far_event
+  std::optional<Now> event_gap_;
   Index inherited_;  // a shard that was split from this one has seen the messages up to this entry
 };
 

@@ -14,10 +14,10 @@ constexpr Micros kTickUs = 20'000;
 // The buffer has this share of the memory, within these limits.
 constexpr uint64_t kMemoryShare = 32;
 constexpr uint64_t kLeastBytes = uint64_t{4} << 20;
-constexpr uint64_t kMostBytes = uint64_t{32} << 20;
+constexpr uint64_t kMostOutboxBytes = uint64_t{32} << 20;
 constexpr Micros kKeptUs = 60'000'000;
 // Of messages that all have confirmed, for nodes that this one does not know yet.
-constexpr size_t kSpareBytes = size_t{256} << 10;
+constexpr size_t kSpareOutboxBytes = size_t{256} << 10;
 // During a split, a node may be missing from the lists for a moment.
 constexpr Micros kUnlistedUs = 5'000'000;
 // A third node drops messages without a word.
@@ -51,11 +51,11 @@ void MessageOutbox::Publish(const Published& message, Scope scope) {
   Trim();
 }
 
-void MessageOutbox::Send(const EntryMessage& message, const std::set<NodeId>& receivers,
-                         Scope scope) {
+void MessageOutbox::Send(NumberedMessage::Body body, Now published_at,
+                         const std::set<NodeId>& receivers, Scope scope) {
   FollowMembers();
   for (const NodeId id : receivers) ReceiverOf(id, /*is_far=*/true);
-  Kept& kept = Keep(message, std::min(message.message.at.boot_us, around_.now().boot_us), scope);
+  Kept& kept = Keep(std::move(body), std::min(published_at.boot_us, around_.now().boot_us), scope);
   for (const NodeId id : receivers) Enqueue(receivers_.at(id), kept);
   Trim();
 }
@@ -164,7 +164,8 @@ void MessageOutbox::Lose(Receiver& receiver) {
 
 uint64_t MessageOutbox::MostBytes() const {
   const uint64_t memory = around_.config().machine_memory;
-  return memory == 0 ? kMostBytes : std::clamp(memory / kMemoryShare, kLeastBytes, kMostBytes);
+  return memory == 0 ? kMostOutboxBytes
+                     : std::clamp(memory / kMemoryShare, kLeastBytes, kMostOutboxBytes);
 }
 
 // Before this node has caught up, it may not know of other shards at all.
@@ -173,7 +174,8 @@ void MessageOutbox::Trim() {
   for (; !kept_.empty(); kept_.pop_front()) {
     const Kept& oldest = kept_.front();
     const bool is_needed = oldest.queues > 0 || !has_caught_up_;
-    if (bytes_ <= (is_needed ? most : kSpareBytes) && around_.now().boot_us - oldest.at < kKeptUs)
+    if (bytes_ <= (is_needed ? most : kSpareOutboxBytes) &&
+        around_.now().boot_us - oldest.at < kKeptUs)
       break;
     for (auto it = receivers_.begin(); oldest.queues > 0; ++it) {
       Receiver& receiver = it->second;

@@ -42,7 +42,11 @@ class MessageOutbox {
         start_(start) {}
 
   void Publish(const Published& message, Scope scope);
-  void Send(const EntryMessage& message, const std::set<NodeId>& receivers, Scope scope);
+  void Send(const EntryMessage& message, const std::set<NodeId>& receivers, Scope scope) {
+    Send(message, message.message.at, receivers, scope);
+  }
+  void Send(NumberedMessage::Body body, Now published_at, const std::set<NodeId>& receivers,
+            Scope scope);
   // That node will never get a message that was published just now.
   void Lose(NodeId id) { Lose(ReceiverOf(id, /*is_far=*/true)); }
   // Call it when this shard has lost slots. A node that lags may have acknowledged SPUBLISH for

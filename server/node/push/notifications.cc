@@ -24,6 +24,7 @@ Notifications::Notifications(Surroundings& around, const SlotOwnership& ownershi
       outbox_(around, ownership, groups, liveness, count.buffered_message_bytes, start),
       inbox_(around),
       far_(around, ownership, groups, outbox_),
+      far_events_(around, ownership, groups, far_, outbox_),
       tracking_([&sessions](uint64_t id) { return sessions.FindClient(id); },
                 [&sessions](Session& session, std::string_view bytes) {
                   sessions.Push(session, bytes);
@@ -32,6 +33,8 @@ Notifications::Notifications(Surroundings& around, const SlotOwnership& ownershi
 void Notifications::Start() {
   last_index_at_start_ = around_.member().core().log().last_index();
   last_term_at_start_ = around_.member().core().log().last_term();
+  far_events_.Lose();
+  ListenForOtherShards();
 }
 
 // ---- messages -----------------------------------------------------------------------------------
@@ -90,12 +93,21 @@ void Notifications::PassOn(NodeId to, PeerMessage message) {
 
 void Notifications::Deliver(bool caught_up) {
   far_.Tend();
+  far_events_.Tend();
   for (Published& message : far_.TakeReleased()) pubsub_.Publish(std::move(message));
+  if (const std::optional<Now> gap = far_.TakeEventGap()) {
+    for (Session* const subscriber : pubsub_.SubscribersAt(*gap, std::nullopt)) {
+      if (subscriber->event_subscriptions > 0)
+        Disconnect(*subscriber, "keyspace notifications of another shard are lost");
+    }
+  }
   outbox_.Tend(caught_up);
   inbox_.Tend();
   pubsub_.Flush(around_.machine().applied(), [this](Session& session, std::string_view bytes) {
+    // The subscriber's password may be revoked by now. Farewell will close its connection.
+    if (groups_.IsRetired()) return;
     if (!bytes.empty()) return sessions_.Push(session, bytes);
-    Disconnect(session, "a message of a script has come after a later one");
+    Disconnect(session, "a message of another shard has come after a later one");
   });
   // The subscribers could not take more than that at once anyway.
   if (pubsub_.DropWaitingAbove(around_.config().output_hard_limit))
@@ -176,7 +188,7 @@ void Notifications::OnChange(store::Change& change, Index index) {
 }
 
 void Notifications::PublishEvent(Published event) {
-  far_.SendEvent(event);
+  far_events_.Add(event);
   PublishUnlessReplayed(std::move(event));
 }
 
@@ -189,7 +201,22 @@ void Notifications::PublishUnlessReplayed(Published message) {
   if (!is_replayed) pubsub_.PublishOfEntry(std::move(message));
 }
 
-void Notifications::FollowHandover(const raft::Entry& entry) {
+// Clients that wait for one key subscribe briefly, and each new wish costs the other shards'
+// repeats. A node that has yet to apply its split would take the repeats for entries of its log.
+bool Notifications::WantsFarEvents() {
+  constexpr Micros kLingerUs = 10'000'000;
+  if (pubsub_.event_subscriptions() > 0) wants_events_until_ = around_.now().boot_us + kLingerUs;
+  return around_.now().boot_us < wants_events_until_ &&
+         ownership_.own_shard().branch == groups_.branch();
+}
+
+// The next entry may be applied in the same turn.
+void Notifications::ListenForOtherShards() {
+  if (far_events_.NeedsChanges()) around_.machine().changes().Listen(true, /*messages=*/true);
+}
+
+void Notifications::FollowEntry(const raft::Entry& entry) {
+  ListenForOtherShards();
   for (Published& event : handover_.Follow(around_.machine().group(), entry)) {
     event.seen = entry.index;
     PublishEvent(std::move(event));
@@ -202,6 +229,7 @@ void Notifications::DisconnectIfDropped() {
                                                  store::Setting::kNotifyKeyspaceEvents) != 0;
   if (!dropped.messages && !lost_events) return;
   if (dropped.messages) far_.LoseMessages();
+  if (lost_events) far_events_.Lose();
   DisconnectSubscribersAt(around_.now(), std::nullopt,
                           "one log entry made too many messages or events");
 }
@@ -227,6 +255,8 @@ void Notifications::Divided() {
 
 void Notifications::StateReplaced() {
   ForgetChanges();
+  far_events_.Lose();
+  ListenForOtherShards();
   DisconnectSubscribersAt(around_.now(), std::nullopt,
                           "a snapshot has replaced entries with their messages and events");
 }
@@ -267,7 +297,7 @@ void Notifications::TellMisses() {
   for (store::ReadFeed::Miss& miss : machine.reads().TakeMisses()) {
     for (Published& message :
          MessagesOf(miss.database, std::move(miss.key), store::events::kKeymiss)) {
-      far_.SendToListeners(message);
+      far_events_.SendUnlogged(message);
       Publish(machine.applied(), std::move(message), MessageOutbox::Scope::kOwnShard);
     }
   }

@@ -16,6 +16,7 @@
 
 #include "server/node/cluster/neighbours.h"
 #include "server/node/push/cluster_subscribers.h"
+#include "server/node/push/far_events.h"
 #include "server/node/push/far_messages.h"
 #include "server/node/push/handover_events.h"
 #include "server/node/push/key_watchers.h"
@@ -69,12 +70,14 @@ class Notifications {
   // Whether the feed of changes is needed.
   [[nodiscard]] bool listens() const {
     return !watchers_.empty() || pubsub_.clients() > 0 || !tracking_.empty() ||
-           far_.has_listeners();
+           far_events_.NeedsChanges();
   }
   // Entry `index` was applied. Call it before OnChange for its changes.
   void EntryApplied() { tracking_.Follow(around_.machine().changes().Peek(), nullptr); }
+  // Whether other shards should send their keyspace notifications. Call it once a turn.
+  [[nodiscard]] bool WantsFarEvents();
   // Call it after each entry, also if nobody listens.
-  void FollowHandover(const raft::Entry& entry);
+  void FollowEntry(const raft::Entry& entry);
   void OnChange(store::Change& change, Index index);
   // Disconnects the subscribers if the change feed has dropped messages or events for them.
   void DisconnectIfDropped();
@@ -110,6 +113,7 @@ class Notifications {
   void DisconnectSubscribersAt(Now time, std::optional<uint16_t> slot, std::string_view why);
   void Disconnect(Session& subscriber, std::string_view why);
   void ForgetChanges();
+  void ListenForOtherShards();
   // The messages on the key's channel and on the event's. notify-keyspace-events decides whether
   // there are both, one or none.
   [[nodiscard]] std::vector<Published> MessagesOf(uint8_t database, std::string key,
@@ -130,6 +134,8 @@ class Notifications {
   MessageOutbox outbox_;
   MessageInbox inbox_;
   FarMessages far_;
+  FarEvents far_events_;
+  Micros wants_events_until_ = 0;
   HandoverEvents handover_;
   Tracking tracking_;
   Monitors monitors_;

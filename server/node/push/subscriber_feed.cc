@@ -20,6 +20,14 @@ void SubscriberFeed::OnLinkReset(NodeId peer) {
     it->second = {it->second.id, it->second.unanswered};
 }
 
+std::vector<NodeId> SubscriberFeed::Readers() const {
+  std::vector<NodeId> readers;
+  for (const auto& [id, stream] : streams_) {
+    if (stream.sequence != 0 && around_.wire().IsConnected(id)) readers.push_back(id);
+  }
+  return readers;
+}
+
 // Whether the stream owes more than changes, and its link takes that now.
 bool SubscriberFeed::MayGoOn(NodeId to, const Stream& stream) const {
   if (!stream.unlisted && stream.unanswered == 0) return false;

@@ -7,6 +7,7 @@
 #include <limits>
 #include <map>
 #include <optional>
+#include <vector>
 
 #include "server/node/cluster/liveness.h"
 #include "server/node/context/surroundings.h"
@@ -31,6 +32,10 @@ class SubscriberFeed {
 
   // Call it once a turn.
   void Send();
+  // The next Send does not wait for further changes.
+  void Hurry() { quiet_until_ = 0; }
+  // The nodes that get the changes.
+  [[nodiscard]] std::vector<NodeId> Readers() const;
   [[nodiscard]] Micros NextWakeup() const {
     return unsent_.empty() ? std::numeric_limits<Micros>::max() : quiet_until_;
   }

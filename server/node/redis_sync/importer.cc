@@ -38,14 +38,28 @@ void Importer::Announce() {
   if (!around_.machine().meets_minimum() || !client_.IsReady()) return;
   const Config& config = around_.config();
   const std::string reply = client_.TakeReply();
-  const bool refused = reply.starts_with("-ERR");
-  if (refused)
-    around_.host().Log(Host::Level::kWarning, config.import_path + " is not imported: " +
-                                                  reply.substr(5, reply.size() - 7));
-  announces_ = !refused && !reply.starts_with('+') && !around_.machine().import().files_done;
-  if (announces_)
-    client_.SendIfDue({"import-files", std::to_string(config.node_id.value()), config.import_path},
-                      store::Opcode::kImportFiles);
+  const store::ImportState& state = around_.machine().import();
+  // Several nodes may have the line, and then only one of them imports.
+  if (reply.starts_with("-ERR"))
+    return Refused(reply.substr(5, reply.size() - 7), !state.active() || state.from_server());
+  const bool is_alone = around_.member().core().configuration().Members().size() == 1;
+  if (state.files_done && line_.is_new() && !line_.is_first() && (is_alone || line_.is_changed()))
+    return Refused("this cluster has already imported files", /*stops=*/true);
+  announces_ = !reply.starts_with('+') && !state.files_done;
+  if (!announces_) return line_.Accept();
+  client_.SendIfDue({"import-files", std::to_string(config.node_id.value()), config.import_path},
+                    store::Opcode::kImportFiles);
+}
+
+// Clients must not take the node's data for the imported ones. But a line that has stood there
+// since earlier starts must not keep a node down.
+void Importer::Refused(const std::string& why, bool stops) {
+  const std::string text = around_.config().import_path + " is not imported: " + why;
+  if (stops && line_.is_new())
+    return around_.Halt({StatusCode::kInvalid, text + ". To start without it, remove import"});
+  around_.host().Log(Host::Level::kWarning, text);
+  announces_ = false;
+  line_.Accept();
 }
 
 // With its usual priority this node might hand the leadership on, and the copy would begin anew.

@@ -12,6 +12,7 @@
 
 #include "server/node/capacity/room.h"
 #include "server/node/context/own_entries.h"
+#include "server/node/redis_sync/import_line.h"
 #include "server/node/session/own_client.h"
 
 namespace kvorum::server {
@@ -21,12 +22,13 @@ class Importer {
  public:
   // `source` may be null: then this node imports nothing.
   Importer(Surroundings& around, Sessions& sessions, OwnEntries& entries, const Room& room,
-           ImportSource* source)
+           ImportSource* source, bool is_new_node)
       : around_(around),
         entries_(entries),
         room_(room),
         source_(source),
         client_(around, sessions),
+        line_(around, is_new_node),
         announces_(!around.config().import_path.empty()) {}
 
   // Once a turn.
@@ -55,6 +57,7 @@ class Importer {
   };
 
   void Announce();
+  void Refused(const std::string& why, bool stops);
   void LeadForFiles(bool has_files);
   void StartReading(const store::ImportState& state);
   void StopReading();
@@ -66,6 +69,7 @@ class Importer {
   const Room& room_;
   ImportSource* source_;
   OwnClient client_;
+  ImportLine line_;
   bool announces_;
   bool leads_for_files_ = false;
   std::optional<Reading> reading_;

@@ -73,6 +73,12 @@ class Retries {
     return arrival_.Of(sequence);
   }
 
+  // ---- a read of many keys runs again after an overdue one --------------------------------------
+  UnixMs TimeOfFirstTry(uint64_t sequence, UnixMs now) {
+    if (!first_try_.Of(sequence)) first_try_.Set(sequence, now);
+    return std::min(first_try_.value, now);
+  }
+
   // ---- a write has waited for a MIGRATE ---------------------------------------------------------
   void NoteMoving(uint64_t sequence) { moving_ = sequence; }
   [[nodiscard]] bool WasMoving(uint64_t sequence) const { return moving_ == sequence; }
@@ -123,6 +129,7 @@ class Retries {
   Fact<Save> save_goal_;
   Fact<Micros> deadline_;
   Fact<Poll> poll_;
+  Fact<UnixMs> first_try_;
   uint64_t moving_ = 0;
   Fact<uint64_t> arrival_;
   uint64_t shown_ = 0;

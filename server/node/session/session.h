@@ -113,7 +113,7 @@ enum class Stall : uint8_t {
   kOverdue,  // its read met an overdue key, and waits for an entry that removes it
   kPaused,   // CLIENT PAUSE, or a step-down (server/node/cluster/leader_watch.h)
   kWaiters,  // clients that wait for its keys come first (server/node/execute/waiter_queues.h)
-  kCounts,   // PUBSUB waits for the other nodes (server/node/push/cluster_subscribers.h)
+  kCounts,   // for the other nodes' subscriber counts (server/node/push/cluster_subscribers.h)
   kMoving,   // MIGRATE is moving one of its keys (server/node/migration/key_holds.h)
 };
 
@@ -192,8 +192,10 @@ struct AcrossGroups {
   bool blocked = false;        // its command waits for a key at a relay host
   uint64_t counted = 0;        // the last request that was counted for using several slots
   // Its client takes the cluster for one server, so its scripts must not cover only one shard. The
-  // client's node decides that (server/node/session/one_server.h).
+  // client's node decides that (docs/decisions/0046-complete-or-refused.md).
   bool refuses_partial = false;
+  // For WAIT: the shards with writes that Session::last_write does not cover.
+  absl::btree_set<Branch> written;
 };
 
 // A client's words in REPLCONF (server/node/redis_sync/replica_links.h).
@@ -251,6 +253,7 @@ struct Session {
   uint8_t database = 0;
   bool authenticated = false;
   Login login;
+  Micros logged_in_at = 0;
   bool readonly = false;
   ReplyMode reply_mode = ReplyMode::kOn;
   uint8_t answered_early = 0;  // so many of the first commands have their reply (Arrival)
@@ -294,6 +297,7 @@ struct Session {
   bool abandoned = false;     // none of its requests runs any more
   bool parse_failed = false;  // a protocol error waits in the backlog for earlier replies
   bool evicted = false;       // for maxmemory-clients
+  bool output_held = false;   // server/node/push/subscription_holds.h
   bool redirect_owed =
       false;  // this node led and stops, and has not told the client yet who leads now
   ReplyLink* link = nullptr;  // for a client of another node

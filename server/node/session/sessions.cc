@@ -212,7 +212,7 @@ void Sessions::Flush(const std::function<void(Session&)>& flush) {
   flushed_.swap(outputs_);
   for (Session* session : flushed_) {
     session->lists.output.Clear();
-    flush(*session);
+    if (!session->output_held || session->killed()) flush(*session);
   }
 }
 

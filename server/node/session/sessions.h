@@ -96,7 +96,7 @@ class Sessions : SchedulerFacts {
   void MarkOutput(Session& session);
   // For a session whose owner takes its output.
   static void NeverFlush(Session& session) { session.lists.output.Set(); }
-  // Calls `flush` for each that was marked, and has no link.
+  // Calls `flush` for each that was marked, has no link, and whose output is not held.
   void Flush(const std::function<void(Session&)>& flush);
   // Call it before a reply is written. False: the client is being disconnected. A reply is never
   // refused for its size, because the client had no chance to read the ones before it.

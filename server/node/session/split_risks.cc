@@ -27,11 +27,9 @@ std::string_view EffectOf(RiskKind kind) {
     case RiskKind::kWholeInTransaction:
       return "a transaction on the proxy port cannot cover a whole database";
     case RiskKind::kWholeInScript:
-      return "a script covers only its own shard";
+      return "a script on the proxy port cannot cover a whole database";
     case RiskKind::kBroadcastTracking:
-      return "BCAST tracking covers only the node's shard";
-    case RiskKind::kKeyspaceEvents:
-      return "keyspace notifications cover only the node's shard without proxy-all-events";
+      return "BCAST tracking on the proxy port needs prefixes of the node's shard";
     case RiskKind::kOneShardOnly:
       return "a command needs an unsharded cluster";
   }
@@ -42,18 +40,16 @@ std::string_view EffectOf(RiskKind kind) {
 bool IsCured(RiskKind kind, const Config& config) {
   return ((kind == RiskKind::kFlush || kind == RiskKind::kSplittableCommand) &&
           config.proxy_split_commands) ||
-         (kind == RiskKind::kSplittableTransaction && config.proxy_split_transactions) ||
-         (kind == RiskKind::kKeyspaceEvents && config.proxy_all_events);
+         (kind == RiskKind::kSplittableTransaction && config.proxy_split_transactions);
 }
 
 // By their bits in a report.
 constexpr std::pair<std::string_view, bool Config::*> kSettings[] = {
     {"proxy-split-commands", &Config::proxy_split_commands},
-    {"proxy-split-transactions", &Config::proxy_split_transactions},
-    {"proxy-all-events", &Config::proxy_all_events}};
+    {"proxy-split-transactions", &Config::proxy_split_transactions}};
 
 uint8_t SettingsOf(const Config& config) {
-  unsigned bits = 0;
+  unsigned bits = 1U << 2;  // a leader of 0.8.0 asks whether this node gets all shards' events
   for (size_t i = 0; i < std::size(kSettings); ++i)
     bits |= config.*kSettings[i].second ? 1U << i : 0;
   return static_cast<uint8_t>(bits);
@@ -68,16 +64,10 @@ std::string ClientOf(const Session& session) {
 }  // namespace
 
 void SplitRisks::Note(RiskKind kind, std::string_view command, const Session* session) {
-  const bool is_partial = kind == RiskKind::kWholeInScript || kind == RiskKind::kBroadcastTracking;
-  const bool fails = kind == RiskKind::kWholeInTransaction ||
+  const bool fails = kind == RiskKind::kWholeInScript || kind == RiskKind::kBroadcastTracking ||
+                     kind == RiskKind::kWholeInTransaction ||
                      (kind == RiskKind::kFlush && !IsCured(kind, around_.config()));
-  if (is_partial || fails) stats_.count().whole_keyspace.Add();
-  if ((is_partial || kind == RiskKind::kKeyspaceEvents) && ownership_.IsSharded() &&
-      session != nullptr) {
-    around_.host().LogRarely(
-        Host::Nuisance::kPartialResult,
-        std::string(command) + " from " + ClientOf(*session) + ": " + std::string(EffectOf(kind)));
-  }
+  if (fails) stats_.count().whole_keyspace.Add();
   Remember(kind, command, session);
 }
 
@@ -97,14 +87,13 @@ void SplitRisks::Remember(RiskKind kind, std::string_view command, const Session
 
 // These clients may have sent their command long ago.
 void SplitRisks::LookAtSessions() {
-  const bool events = around_.machine().settings().Get(store::Setting::kNotifyKeyspaceEvents) != 0;
   for (const auto& [id, session] : sessions_.all()) {
     if (session->closed() || !session->IsStandalone()) continue;
     const ClientTracking* const tracking = session->tracking.get();
     if (tracking != nullptr && tracking->mode == ClientTracking::Mode::kBroadcast)
       Remember(RiskKind::kBroadcastTracking, "client|tracking", session.get());
-    if (events && session->event_subscriptions > 0)
-      Remember(RiskKind::kKeyspaceEvents, "subscribe", session.get());
+    if (const store::CommandRow* const sync = session->replica.follows_by)
+      Remember(RiskKind::kOneShardOnly, sync->name, session.get());
     if (!session->subscriptions[static_cast<size_t>(Subject::kShardChannel)].empty())
       Remember(RiskKind::kOneShardOnly, "ssubscribe", session.get());
   }
@@ -123,20 +112,8 @@ std::vector<SplitRisk> SplitRisks::Own() const {
   return risks;
 }
 
-void SplitRisks::WarnOfPartialResults() {
-  const Config& config = around_.config();
-  if (config.proxy_role != ProxyRole::kStandalone || config.proxy_all_events ||
-      !ownership_.HasOtherShards() || std::exchange(has_warned_, true))
-    return;
-  around_.host().Log(
-      Host::Level::kWarning,
-      "the proxy port acts as one server, but keyspace notifications, BCAST tracking and "
-      "KEYS in scripts cover only one shard: see proxy-all-events");
-}
-
 // A split needs learners. Without them, nothing is looked at or sent.
 void SplitRisks::Tend() {
-  WarnOfPartialResults();
   if (around_.now().boot_us < tend_at_) return;
   const raft::Core& core = around_.member().core();
   if (core.configuration().learners.empty()) return;

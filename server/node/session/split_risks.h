@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Remembers the recent requests that would fail, or cover only one shard, after a shard split.
+// Remembers the recent requests that would fail after a shard split.
 // Followers report theirs to the leader, which shows them in the dry run of RAFT DIVIDE.
 #pragma once
 
@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "server/node/session/sessions.h"
-#include "server/node/topology/slot_ownership.h"
 
 namespace kvorum::server {
 
@@ -25,15 +24,13 @@ class SplitRisks {
     kWholeInTransaction,
     kWholeInScript,
     kBroadcastTracking,
-    kKeyspaceEvents,
     kOneShardOnly,
   };
   // Also for scripts whose client is not known.
   static constexpr std::string_view kUndeclaredKeys = "a script or SORT";
 
-  SplitRisks(Surroundings& around, const SlotOwnership& ownership, Statistics& stats,
-             const Sessions& sessions)
-      : around_(around), ownership_(ownership), stats_(stats), sessions_(sessions) {}
+  SplitRisks(Surroundings& around, Statistics& stats, const Sessions& sessions)
+      : around_(around), stats_(stats), sessions_(sessions) {}
 
   // Also for requests that a setting allows now. `command` must outlive this object. `session` may
   // be null.
@@ -59,18 +56,15 @@ class SplitRisks {
 
   void Remember(Kind kind, std::string_view command, const Session* session);
   void LookAtSessions();
-  void WarnOfPartialResults();
   [[nodiscard]] std::vector<SplitRisk> Own() const;
   void AddMissingSettings(std::vector<SplitRisk>& risks) const;
 
   Surroundings& around_;
-  const SlotOwnership& ownership_;
   Statistics& stats_;
   const Sessions& sessions_;
   std::vector<Noted> noted_;  // one for each kind and command
   std::map<NodeId, Report> reports_;
   Micros tend_at_ = 0;
-  bool has_warned_ = false;
 };
 
 }  // namespace kvorum::server

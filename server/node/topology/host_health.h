@@ -34,6 +34,8 @@ class HostHealth {
   void ReadsLost() { ticket_ = 0; }
 
   [[nodiscard]] bool has_caught_up() const { return fresh_at_.has_value(); }
+  // Whether this node has had the newest state at some moment after that time.
+  [[nodiscard]] bool WasFreshAfter(Micros time) const { return fresh_at_ > time; }
   [[nodiscard]] bool IsHealthy() const {
     return fresh_at_ && around_.now().boot_us - *fresh_at_ < kHealthyForUs;
   }

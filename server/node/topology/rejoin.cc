@@ -84,8 +84,7 @@ bool Rejoin::IsAlone() const {
     return false;
   const Rejoining stage = members().group.rejoining;
   return stage == Rejoining::kAsCopy ||
-         (stage == Rejoining::kUnsure &&
-          around_.now().boot_us - search_.started_at() >= kAwaitCallUs);
+         (stage == Rejoining::kUnsure && around_.UptimeUs() >= kAwaitCallUs);
 }
 
 // Names the shard that is still awaited after the own record was published, or "".

@@ -6,6 +6,7 @@
 
 #include "base/crc64.h"
 #include "disk/files.h"
+#include "server/node/topology/key_counts.h"
 #include "store/command/opcode.h"
 #include "store/entry/envelope.h"
 
@@ -92,12 +93,15 @@ bool ShardGossip::Tell(bool stops, bool wants_events) {
   const Told before = std::exchange(told_, now);
   if (before.version != now.version) untold_.clear();
   bool reached = false;
+  std::optional<KeyCounts> keys;
+  if (due && around_.member().Serves()) keys = OwnKeyCounts(machine);
   for (const auto& [id, far] : map_.far_nodes()) {
     if (before.version != now.version) untold_.insert(id);
     const bool untold = untold_.contains(id);
     const bool owed = untold || due || before != now;
     if (!owed || !around_.wire().IsConnected(id)) continue;
     Send(id, untold);
+    if (keys && map_.LevelAt(id) >= store::kWholeClusterLevel) around_.wire().SendToPeer(id, *keys);
     reached |= untold_.erase(id) > 0;
   }
   return due || reached;

@@ -33,7 +33,6 @@ class ShardGossip {
   void OnLinkReset(NodeId peer) {
     if (map_.far_nodes().contains(peer)) untold_.insert(peer);
     greeted_.erase(peer);
-    map_.OnLinkReset(peer);
   }
   [[nodiscard]] Micros NextTelling() const;
   // A node of another shard is connected, so it may choose this one as its relay host.

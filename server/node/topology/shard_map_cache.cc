@@ -142,6 +142,10 @@ bool ShardMapCache::TakeReport(NodeId from, Branch branch, const GroupNews& news
   return use() != before;
 }
 
+void ShardMapCache::OnKeyCounts(NodeId from, Branch branch, KeyCounts counts) {
+  if (LeadershipOf(branch).leader == from) leaders_[branch].keys = std::move(counts);
+}
+
 void ShardMapCache::Heard(NodeId from) {
   const auto far = far_nodes_.find(from);
   if (far != far_nodes_.end()) far->second.silent_s = far->second.silent_ticks = 0;
@@ -195,11 +199,13 @@ void ShardMapCache::Rebuild() {
   }
   far_nodes_.erase(around_.config().node_id);
   std::erase_if(far_nodes_, [this](const auto& one) { return one.second.branch == branch(); });
+  std::erase_if(event_listeners_, [this](NodeId id) { return !far_nodes_.contains(id); });
 }
 
-ShardMapCache::Leadership ShardMapCache::LeadershipOf(Branch branch) const {
+const ShardMapCache::Leadership& ShardMapCache::LeadershipOf(Branch branch) const {
+  static const Leadership unknown{};
   const auto found = leaders_.find(branch);
-  return found == leaders_.end() ? Leadership() : found->second;
+  return found == leaders_.end() ? unknown : found->second;
 }
 
 std::optional<store::FeatureLevel> ShardMapCache::LevelAt(NodeId id) const {

@@ -37,6 +37,7 @@ class ShardMapCache {
     std::optional<GroupNews::Shared> shared;       // as the leader has told it
     std::optional<store::SharedHashes> stamped{};  // the same
     std::optional<store::FeatureLevel> level{};    // in force
+    std::optional<KeyCounts> keys{};               // as a leader has last told them
   };
 
   explicit ShardMapCache(Surroundings& around) : around_(around) {}
@@ -69,7 +70,7 @@ class ShardMapCache {
   // Returns whether any of them was new.
   bool Learn(std::span<const store::GroupRecord> records);
   void Heard(NodeId from);
-  void OnLinkReset(NodeId id) { event_listeners_.erase(id); }
+  void OnKeyCounts(NodeId from, Branch branch, KeyCounts counts);
   void TickPassed();
   void SecondPassed();
 
@@ -90,7 +91,7 @@ class ShardMapCache {
   [[nodiscard]] const store::GroupRecord* OwnerOf(uint16_t slot) const {
     return owners_.empty() ? nullptr : owners_[slot];
   }
-  [[nodiscard]] Leadership LeadershipOf(Branch branch) const;
+  [[nodiscard]] const Leadership& LeadershipOf(Branch branch) const;
   // The feature level in force at another node, as far as it is known.
   [[nodiscard]] std::optional<store::FeatureLevel> LevelAt(NodeId id) const;
   // Why the feature level `needed` may not be in force in every shard, as an error reply. Or "".
@@ -109,7 +110,8 @@ class ShardMapCache {
   [[nodiscard]] bool IsHealthy(NodeId far) const;
   // For commands that are relayed to this node. Nothing: not known yet.
   [[nodiscard]] std::optional<Index> TokenOf(NodeId far) const;
-  // The nodes of other shards that want this shard's keyspace notifications.
+  // The nodes of other shards that want this shard's keyspace notifications. They stay listed while
+  // their link is down.
   [[nodiscard]] const std::set<NodeId>& event_listeners() const { return event_listeners_; }
 
  private:

@@ -40,11 +40,10 @@ const std::vector<NodeAddress>& ShardSearch::GivenSeeds() const {
 
 std::vector<NodeAddress> ShardSearch::ChooseSeeds() const {
   const Config& config = around_.config();
-  const Micros now = around_.now().boot_us;
   std::vector<NodeAddress> seeds;
   if (members().group.rejoining == raft::Rejoining::kRefused) return seeds;
   const bool tired =
-      around_.startup().seeds_of_other_cluster && now - started_at_ > kAskOtherClusterForUs;
+      around_.startup().seeds_of_other_cluster && around_.UptimeUs() > kAskOtherClusterForUs;
   if (!tired && !GivenSeeds().empty() && MissesShards()) seeds = GivenSeeds();
   for (const auto& [id, caller] : callers_)
     seeds.insert(seeds.end(), caller.addresses.begin(), caller.addresses.end());

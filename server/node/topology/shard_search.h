@@ -20,8 +20,7 @@ namespace kvorum::server {
 // The node's thread.
 class ShardSearch {
  public:
-  ShardSearch(Surroundings& around, ShardMapCache& map, Micros now)
-      : around_(around), map_(map), started_at_(now) {}
+  ShardSearch(Surroundings& around, ShardMapCache& map) : around_(around), map_(map) {}
 
   // Call it once a turn.
   void Tend();
@@ -46,7 +45,6 @@ class ShardSearch {
   [[nodiscard]] const std::vector<NodeAddress>& seeds() const { return seeds_; }
   [[nodiscard]] uint64_t version() const { return version_; }
 
-  [[nodiscard]] Micros started_at() const { return started_at_; }
   // The newest records in all answers.
   [[nodiscard]] const store::GroupRecords& heard() const { return heard_; }
   // Every seed has answered, or some have and the others had their time.
@@ -78,7 +76,6 @@ class ShardSearch {
 
   Surroundings& around_;
   ShardMapCache& map_;
-  Micros started_at_;
   Micros ask_at_ = 0;
   std::vector<NodeAddress> seeds_;
   uint64_t version_ = 0;

@@ -62,6 +62,8 @@ class SlotOwnership {
     return logged().slots.Has(slot) || logged().slots.empty() ? slot
                                                               : logged().slots.ranges.front().first;
   }
+  // The map has exactly one owner for each slot.
+  [[nodiscard]] bool IsComplete() const;
   [[nodiscard]] Coverage ForAllShards() const;
   // Grows when the map learns that slots have a new owner.
   [[nodiscard]] uint64_t Version() const;
@@ -86,8 +88,6 @@ class SlotOwnership {
     return around_.member().core().configuration().group;
   }
   [[nodiscard]] const store::GroupState& applied() const { return around_.machine().group(); }
-  // The map has exactly one owner for each slot.
-  [[nodiscard]] bool IsComplete() const;
 
   const Surroundings& around_;
   const ShardMapCache& map_;
