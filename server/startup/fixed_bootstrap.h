@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A node with a fixed id asks the other nodes of cluster-nodes what they are, until it may
-// bootstrap or must join (server/startup/founding.h).
+// bootstrap or must join (server/startup/founding.h). Before it begins a whole shard, it also asks
+// the other shards of the cluster-shard lines whether that shard has existed before.
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -32,9 +34,14 @@ class FixedBootstrap final : public Phase {
   [[nodiscard]] Founding decision() const { return decision_; }
 
  private:
+  // Adds the nodes that are still needed to `silent`.
+  Status HearOtherShards(std::span<const Answer> answers, std::string& silent) const;
+
   const Config& config_;
   Self self_;
   std::vector<Question> questions_;
+  std::vector<Question> for_other_shards_;
+  bool asks_other_shards_ = false;  // the own shard is empty
   Founding decision_;
   std::string warning_;  // empty before the first round
 };

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/startup/founding.h"
 
+#include <format>
+
 #include "server/startup/node_replies.h"
 
 namespace kvorum::server {
@@ -73,6 +75,14 @@ std::string LostDirectoryFault(NodeId self, NodeId other) {
          " has promised and acknowledged is not in this one, so it must not take part under this "
          "id again. Put its directory back; or RAFT REMOVE " +
          id + " on the leader, and start this one empty with --join and a new id";
+}
+
+std::string LostShardFault(NodeId self, NodeId other) {
+  return std::format(
+      "this node's shard is empty, but node {} of another shard has met node {} before, so the "
+      "shard's data are missing. Put its data directories back, or restore it: see "
+      "docs/recover/lost-shard.md. If the shard was retired, do not start its nodes",
+      other.value(), self.value());
 }
 
 }  // namespace kvorum::server

@@ -62,5 +62,6 @@ OtherNode ReadOtherNode(std::string_view reply, NodeId self, const std::set<Node
 // Why the start is refused, for people.
 std::string FoundingFault(bool has_data, NodeId other);
 std::string LostDirectoryFault(NodeId self, NodeId other);
+std::string LostShardFault(NodeId self, NodeId other);
 
 }  // namespace kvorum::server

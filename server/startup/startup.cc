@@ -118,7 +118,8 @@ Status Startup::ReadIdentity() {
     if (config_.cluster_id == 0) config_.cluster_id = identity.value()->cluster_id;
     return Then(&Startup::LoadWithFixedId);
   }
-  if (!NamesOthers()) return Then(&Startup::JoinIfNew);
+  const bool names_shards = config_.join.empty() && !config_.first_groups.empty();
+  if (!NamesOthers() && !names_shards) return Then(&Startup::JoinIfNew);
   const FixedBootstrap::Self self{.incarnation = joining_as_};
   return Then(&Startup::JoinIfNew, &bootstrap_.emplace(config_, self));
 }
