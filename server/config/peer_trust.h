@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Which peers may take part: those that know the cluster's secret. Without a secret, only peers on
-// this machine's loopback are believed. cluster-trust names networks whose peers need no proof,
-// with or without a secret.
+// this machine's loopback are believed, and only those of this node's own user, who can read its
+// data directory anyway (server/net/peer_credentials.h). cluster-trust names networks whose peers
+// need no proof, with or without a secret.
 #pragma once
 
 #include <boost/asio/ip/address.hpp>

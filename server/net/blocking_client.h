@@ -49,6 +49,7 @@ class BlockingClient {
 
   // The address of the other end, in numbers.
   [[nodiscard]] const std::string& there() const { return there_; }
+  [[nodiscard]] int socket() const { return socket_; }
   // Null without TLS.
   [[nodiscard]] const TlsChannel* tls() const { return tls_.get(); }
 

@@ -65,7 +65,7 @@ void BootstrapListener::Accept() {
       links_.pop_front();
     }
     socket.set_option(tcp::no_delay(true), ignored);
-    PeerChannel::Options options = credentials_.For(socket.remote_endpoint(ignored).address());
+    PeerChannel::Options options = credentials_.For(socket.native_handle());
     const auto link = std::make_shared<Link>(std::move(socket), std::move(options));
     links_.push_back(link);
     link->silence.async_wait([weak = links_.back()](const error_code&) {

@@ -4,7 +4,6 @@
 #pragma once
 
 #include <algorithm>
-#include <boost/asio/ip/address.hpp>
 
 #include "server/config/peer_trust.h"
 #include "server/net/peer_channel.h"
@@ -16,10 +15,10 @@ struct PeerCredentials {
   const Config& config;
   const Certificates& certificates;
 
-  // The result has no secrets if no peer can be at that address.
-  [[nodiscard]] PeerChannel::Options For(const boost::asio::ip::address& peer) const {
-    return {SecretsFor(config, peer), config.peer_tls, certificates.peer_contexts()};
-  }
+  // For a connected TCP socket. The result has no secrets if no peer can be at its other end.
+  [[nodiscard]] PeerChannel::Options For(int socket) const;
+  // Why it has none. kInvalid: trying again is useless.
+  [[nodiscard]] static Status Distrust(int socket);
   // Whether such a link satisfies the present secrets, CAs and peer-tls.
   [[nodiscard]] bool Allows(const LinkProtection& link) const {
     if (!link.secret.empty() && std::ranges::count(config.cluster_secrets, link.secret) == 0)

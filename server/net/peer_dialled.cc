@@ -124,9 +124,9 @@ void PeerLinks::Dialled::Greet() {
       (kind_ == LinkKind::kBulk ? static_cast<int>(links_.config_.long_command_limit_ms) : 0);
   stream_.SetTcpOption(TCP_USER_TIMEOUT, unheard_ms);
   connected_at_ = BootMicros();
-  PeerChannel::Options options = links_.credentials_.For(stream_.remote().address());
+  PeerChannel::Options options = links_.credentials_.For(stream_.socket().native_handle());
   if (options.secrets.empty()) {
-    Complain("there is no cluster-secret for peers on other machines");
+    Complain(PeerCredentials::Distrust(stream_.socket().native_handle()).message());
     return Reset();
   }
   stream_.BeginHandshake(std::make_unique<PeerChannel>(std::move(options), OwnHello()),

@@ -40,10 +40,9 @@ void PeerLinks::Heard::Start(tcp::socket socket) {
   stream_.SetTcpOption(TCP_KEEPCNT, kAskTimes);
   const tcp::endpoint& there = stream_.remote();
   source_ip_ = Unmapped(there.address()).to_string();
-  PeerChannel::Options options = links_.credentials_.For(there.address());
-  if (options.secrets.empty()) {
-    return Reject("there is no cluster-secret, and " + source_ip_ + " is another machine");
-  }
+  PeerChannel::Options options = links_.credentials_.For(stream_.socket().native_handle());
+  if (options.secrets.empty())
+    return Reject(PeerCredentials::Distrust(stream_.socket().native_handle()).message());
   stream_.BeginHandshake(std::make_unique<PeerChannel>(std::move(options)), /*is_urgent=*/false);
   timer_.expires_after(PeerChannel::kSilence);
   timer_.async_wait([self = shared_from_this()](const error_code& failed) {

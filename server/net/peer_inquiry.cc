@@ -50,9 +50,9 @@ void PeerLinks::Inquiry::Connect(const error_code& error, const PeerPlace::Endpo
 
 void PeerLinks::Inquiry::OnConnected() {
   error_code error;
-  const tcp::endpoint peer = socket_.remote_endpoint(error);
+  (void)socket_.remote_endpoint(error);
   if (error) return Fail(error.message());
-  const Status status = exchange_.Start(links_.credentials_, peer.address().to_string());
+  const Status status = exchange_.Start(links_.credentials_, socket_.native_handle());
   status.ok() ? OnReceived() : Fail(status.message());
 }
 

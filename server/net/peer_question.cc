@@ -25,7 +25,7 @@ Status RunExchange(const PeerCredentials& credentials, const NodeAddress& node,
   BlockingClient link(patience);
   if (Status status = link.Connect(node.host, node.peer_port); !status.ok())
     return unreached(status);
-  if (Status status = exchange.Start(credentials, link.there()); !status.ok()) return status;
+  if (Status status = exchange.Start(credentials, link.socket()); !status.ok()) return status;
   for (;;) {
     const Result<std::string> output = exchange.Read(std::exchange(link.input(), {}));
     if (!output.ok() || exchange.is_done()) return output.status();
@@ -47,11 +47,9 @@ Result<std::string> AskAsClient(const NodeAddress& node, const std::vector<std::
 PeerExchange::PeerExchange(const Hello& hello, const std::vector<std::string>& argv)
     : hello_(hello), request_(RequestOf(argv)) {}
 
-Status PeerExchange::Start(const PeerCredentials& credentials, const std::string& peer) {
-  boost::system::error_code ignored;
-  PeerChannel::Options options = credentials.For(boost::asio::ip::make_address(peer, ignored));
-  if (options.secrets.empty())
-    return {StatusCode::kInvalid, TrustFaultOf(credentials.config, peer)};
+Status PeerExchange::Start(const PeerCredentials& credentials, int socket) {
+  PeerChannel::Options options = credentials.For(socket);
+  if (options.secrets.empty()) return PeerCredentials::Distrust(socket);
   channel_.emplace(std::move(options), hello_);
   return Status::Ok();
 }

@@ -26,7 +26,7 @@ class PeerExchange {
   PeerExchange(const Hello& hello, const std::vector<std::string>& argv);
 
   // Call it once, when connected to the IP address `peer`.
-  Status Start(const PeerCredentials& credentials, const std::string& peer);
+  Status Start(const PeerCredentials& credentials, int socket);
   // Returns the bytes to send, which may be none. The first call has no input.
   Result<std::string> Read(std::string_view input);
 

@@ -201,7 +201,7 @@ void PeerLinks::Stream::Read(bool has_more) {
       if (event == PeerChannel::Event::kFailed) Write();  // the alert tells the other end why
       has_event = true;
       if (event == PeerChannel::Event::kRenewal) {
-        channel_->Renew(links_.credentials_.For(remote_.address()));
+        channel_->Renew(links_.credentials_.For(socket_.native_handle()));
         AwaitStep();
       } else {
         owner_.OnEvent(event);

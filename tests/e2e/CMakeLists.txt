@@ -57,7 +57,7 @@ kvorum_e2e(container_backup_test harness_test interface_test WITH ${SERVER})
 kvorum_e2e(entrypoint_test haproxy_test large_replies_test migrate_command_test script_kill_test WITH ${SERVER})
 kvorum_e2e(capture_test conditional_exec_test thread_limit_test WITH ${SERVER})
 kvorum_e2e(later_changes_test proxy_protocol_test single_node_test stopping_test WITH ${SERVER})
-kvorum_e2e(exhaustion_test WITH ${SERVER})
+kvorum_e2e(empty_shard_test exhaustion_test peer_user_test WITH ${SERVER})
 kvorum_e2e(list_skips_test slow_scrapes_test)
 kvorum_cpu_bound(deploy_test division_test import_test recipes_test released_scripts_test)
 
