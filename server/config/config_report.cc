@@ -2,11 +2,13 @@
 //
 // What people read about directives: the help, the warning at a start, and --check-config.
 #include <algorithm>
+#include <format>
 #include <set>
 #include <sstream>
 #include <utility>
 
 #include "server/config/config_load.h"
+#include "server/config/peer_trust.h"
 #include "server/config/service_dir.h"
 #include "server/config/user_files.h"
 
@@ -86,6 +88,24 @@ std::string Lines(const std::vector<std::string_view>& names) {
   return Wrapped(Joined(names), "  ");
 }
 
+// The conditions that a start depends on, and that this check cannot see.
+std::string Conditions(const Config& config) {
+  std::string text;
+  if (config.cluster_secrets.empty() && !config.IsAlone() &&
+      !IsInNetworks(config.cluster_trust, boost::asio::ip::address_v4::loopback()))
+    text += "warning: without cluster-secret, a node on this machine must run as the same user\n";
+  if (config.min_replicas > 0 && config.min_replicas_lag_s > 0) {
+    text += std::format("warning: with min-replicas-to-write {}, writes need {} running nodes\n",
+                        config.min_replicas, config.min_replicas + 1);
+  }
+  if (!config.unixsocket.empty() && !config.unixsocketgroup.empty()) {
+    text +=
+        std::format("warning: with unixsocketgroup, the server's user must be in the group {}\n",
+                    config.unixsocketgroup);
+  }
+  return text;
+}
+
 }  // namespace
 
 std::string Report(const CommandLine& line, const Config& config, const Status& status) {
@@ -114,6 +134,7 @@ std::string Report(const CommandLine& line, const Config& config, const Status& 
     } else if (!other.value().empty()) {
       text += "warning: the systemd service has its data in " + other.value() + "\n";
     }
+    text += Conditions(config);
     // The image's entry point reads this line.
     if (IsAdministrator(config, "default", std::nullopt)) text += "password: none\n";
     if (config.dir_given) text += "data directory: " + config.dir + "\n";
