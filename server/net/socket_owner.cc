@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/net/socket_owner.h"
 
+#include <linux/inet_diag.h>
+#include <linux/netlink.h>
+#include <linux/sock_diag.h>
+#include <netinet/in.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
-#include <array>
-#include <bit>
-#include <charconv>
-#include <fstream>
-#include <set>
-#include <spanstream>
-#include <string>
+#include <algorithm>
+#include <cstring>
 
 #include "server/config/peer_trust.h"
 
@@ -25,60 +25,54 @@ TcpEndpoint EndOfSocket(int socket, decltype(::getpeername) ask) {
   return {Unmapped(end.address()), end.port()};
 }
 
-// "0100007F:1F90": one or four words of memory, and the port.
-TcpEndpoint ParseProcEndpoint(std::string_view text) {
-  constexpr size_t kWordDigits = 8;
-  const auto hex = [](std::string_view digits) {
-    uint32_t value = 0;
-    std::from_chars(digits.begin(), digits.end(), value, 16);
-    return value;
-  };
-  const size_t colon = text.find(':');
-  std::array<uint32_t, 4> words{};
-  for (size_t i = 0; i < words.size() && (i + 1) * kWordDigits <= std::min(colon, text.size()); ++i)
-    words[i] = hex(text.substr(i * kWordDigits, kWordDigits));
-  const auto port = static_cast<uint16_t>(hex(text.substr(colon + 1)));
-  namespace ip = boost::asio::ip;
-  if (colon == kWordDigits)
-    return {ip::address_v4(std::bit_cast<ip::address_v4::bytes_type>(words[0])), port};
-  return {Unmapped(ip::address_v6(std::bit_cast<ip::address_v6::bytes_type>(words))), port};
+void CopyAddress(const TcpEndpoint& end, void* to) {
+  const auto copy = [to](const auto& bytes) { std::memcpy(to, bytes.data(), bytes.size()); };
+  if (end.address().is_v4()) return copy(end.address().to_v4().to_bytes());
+  copy(end.address().to_v6().to_bytes());
 }
 
-// A socket has no inode before its process has accepted it, and after it has closed it. In the
-// first case, it will belong to the listener's user.
-std::optional<uid_t> FindOwner(const TcpEndpoint& there, const TcpEndpoint& here) {
-  std::set<uid_t> listeners;
-  for (const char* const path : {"/proc/net/tcp", "/proc/net/tcp6"}) {
-    std::ifstream table(path);
-    for (std::string line; std::getline(table, line);) {
-      std::ispanstream row(line);
-      std::string local;
-      std::string remote;
-      std::string state;
-      std::string skipped;
-      uid_t user = 0;
-      uint64_t inode = 0;
-      row >> skipped >> local;
-      const TcpEndpoint own = ParseProcEndpoint(local);
-      if (own.port() != there.port()) continue;
-      row >> remote >> state >> skipped >> skipped >> skipped >> user >> skipped >> inode;
-      if (inode == 0) continue;
-      if (own == there && ParseProcEndpoint(remote) == here) return user;
-      if (state == "0A" && (own == there || own.address().is_unspecified())) listeners.insert(user);
-    }
-  }
-  return listeners.size() == 1 ? std::optional(*listeners.begin()) : std::nullopt;
+// Without such a connection, the kernel describes the listener at `local`. A socket that no process
+// has, before accept() or after close(), has no inode, and its user means nothing.
+std::optional<uid_t> FindOwner(const TcpEndpoint& local, const TcpEndpoint& remote) {
+  struct {
+    nlmsghdr header;
+    inet_diag_req_v2 body;
+  } request{};
+  request.header.nlmsg_len = sizeof request;
+  request.header.nlmsg_type = SOCK_DIAG_BY_FAMILY;
+  request.header.nlmsg_flags = NLM_F_REQUEST;
+  request.body.sdiag_family = local.address().is_v4() ? AF_INET : AF_INET6;
+  request.body.sdiag_protocol = IPPROTO_TCP;
+  inet_diag_sockid& id = request.body.id;
+  id.idiag_sport = htons(local.port());
+  id.idiag_dport = htons(remote.port());
+  CopyAddress(local, id.idiag_src);
+  CopyAddress(remote, id.idiag_dst);
+  std::ranges::fill(id.idiag_cookie, INET_DIAG_NOCOOKIE);
+
+  const int kernel = ::socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
+  if (kernel < 0) return std::nullopt;
+  struct {
+    nlmsghdr header;
+    inet_diag_msg body;
+  } reply{};
+  const bool is_found = ::send(kernel, &request, sizeof request, 0) > 0 &&
+                        ::recv(kernel, &reply, sizeof reply, MSG_DONTWAIT) > 0 &&
+                        reply.header.nlmsg_type == SOCK_DIAG_BY_FAMILY;
+  ::close(kernel);
+  if (!is_found || reply.body.idiag_inode == 0) return std::nullopt;
+  return reply.body.idiag_uid;
 }
 
 }  // namespace
 
 TcpEndpoint OtherEndOf(int socket) { return EndOfSocket(socket, ::getpeername); }
 
-// The table is no snapshot, so a reading can miss a row while other sockets close.
+// A connection that waits to be accepted will belong to the listener's user.
 std::optional<uid_t> OwnerOfOtherEnd(int socket) {
   const TcpEndpoint there = OtherEndOf(socket);
   const TcpEndpoint here = EndOfSocket(socket, ::getsockname);
-  return FindOwner(there, here).or_else([&] { return FindOwner(there, here); });
+  return FindOwner(there, here).or_else([&] { return FindOwner(there, {here.address(), 0}); });
 }
 
 }  // namespace kvorum::server

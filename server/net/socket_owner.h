@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The other end of a TCP connection. Its user is read from /proc/net, because the systemd unit
-// forbids netlink sockets.
+// The other end of a TCP connection. Its user comes from sock_diag(7): reading /proc/net/tcp would
+// stall the node on a machine with many sockets.
 #pragma once
 
 #include <sys/types.h>

@@ -43,7 +43,7 @@ class PeerUser(unittest.TestCase):
             cluster.wait_for_log(number, REFUSED)
             with cluster.client(number) as client:
                 client("RAFT", "BEGIN")
-        cluster.wait_for_leader()
+        wait_until(lambda: cluster.has_started(1), "a leader among the first two nodes")
         cluster.wait_for_log(1, "peer link refused: there is no cluster-secret")
         with cluster.client(3) as client:
             info = client("RAFT", "INFO")
