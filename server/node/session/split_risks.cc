@@ -49,7 +49,7 @@ constexpr std::pair<std::string_view, bool Config::*> kSettings[] = {
     {"proxy-split-transactions", &Config::proxy_split_transactions}};
 
 uint8_t SettingsOf(const Config& config) {
-  unsigned bits = 1U << 2;  // a leader of 0.8.0 asks whether this node gets all shards' events
+  unsigned bits = 0;
   for (size_t i = 0; i < std::size(kSettings); ++i)
     bits |= config.*kSettings[i].second ? 1U << i : 0;
   return static_cast<uint8_t>(bits);
