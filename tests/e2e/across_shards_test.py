@@ -132,7 +132,7 @@ class AcrossSlots(ShardTest):
         self.assertEqual(of_cluster.read()[3], b"b")
 
     def test_a_client_blocked_in_another_shard_belongs_to_its_own_node(self):
-        own = self.connect(self.node)
+        own = self.connect(self.node, proxy=False)
         client_id = self.plain("CLIENT", "ID")
         self.plain.send(["BLPOP", FAR, 0])
         wait_until(lambda: b"blocked_clients:1" in own("INFO", "clients"), "a blocked client")

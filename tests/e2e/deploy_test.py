@@ -57,9 +57,13 @@ class ConfigurationTest(unittest.TestCase):
 
     def test_directives_of_redis_8_10_are_accepted(self):
         checked = server("--check-config", "--backupdirname", "saved", "--backup-sealed-ttl", "60",
-                         "--hash-min-template-entries", "4", "--preload-file", "rdb:dump.rdb")
+                         "--hash-min-template-entries", "4")
         self.assertEqual(checked.returncode, 0, checked.stdout)
-        self.assertIn("the file is not loaded", checked.stdout)
+
+    def test_a_file_that_would_not_be_loaded_is_refused(self):
+        checked = server("--check-config", "--preload-file", "rdb:dump.rdb")
+        self.assertEqual(checked.returncode, 1, checked.stdout)
+        self.assertIn("Use import instead", checked.stdout)
 
     def test_the_image_s_file_is_accepted(self):
         checked = server("--check-config", os.path.join(SOURCE, "deploy/docker/kvorum.conf"))

@@ -178,7 +178,7 @@ class Division(unittest.TestCase):
             for key in "ab":
                 cluster.ask(1, "INCR", key)
             for redis, node in zip((old, new), cluster.nodes.values(), strict=True):
-                redis("REPLICAOF", "127.0.0.1", node.proxy_port)
+                redis("REPLICAOF", "127.0.0.1", node.port)
                 wait_until(lambda r=redis: r("DBSIZE") == 2, "the first copy")
             cluster.divide(1, founders, *UPPER, "FORCE")
             for count in (b"2", b"3"):

@@ -7,7 +7,7 @@ import os
 import sys
 import unittest
 
-from kvorum_cluster import PATIENCE_S, ReplyError, wait_until
+from kvorum_cluster import PATIENCE_S, ReplyError
 from kvorum_groups import Groups
 
 SERVER = sys.argv.pop(1)
@@ -39,7 +39,7 @@ class EmptyShard(unittest.TestCase):
         cluster.kill(1)
         os.rename(node.dir + ".unmounted", node.dir)
         cluster.start(2)
-        self.assertEqual(wait_until(lambda: cluster.ask(2, "GET", "a"), "a shard that restarts alone"), b"stored")
+        self.assertEqual(cluster.ask(cluster.leader_of(2), "GET", "a"), b"stored")
 
     def test_a_first_start_waits_for_its_slowest_machine(self) -> None:
         cluster = self.enterContext(Groups(SERVER, options=OPTIONS, first=2, size=2, start=False))
@@ -55,7 +55,7 @@ class EmptyShard(unittest.TestCase):
             cluster.start(number)
         self.assert_waits(cluster, 1)
         cluster.ask(1, "RAFT", "BEGIN")
-        wait_until(lambda: cluster.ask(2, "SET", "b", 1, proxy=True), "a write")
+        self.assertEqual(cluster.ask(cluster.leader_of(1), "SET", "b", 1), "OK")
         cluster.start_all()
         cluster.settle(2)
 

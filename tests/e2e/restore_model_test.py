@@ -330,6 +330,8 @@ class Layouts(unittest.TestCase):
         shutil.rmtree(cluster.nodes[1].dir)
         cluster.pause(2)  # a node that is refused before it has bootstrapped exits instead
         cluster.start(1)
+        wait_until(lambda: "this shard is empty" in cluster.log_tail(1), "the wait for the other shard")
+        cluster.ask(1, "RAFT", "BEGIN")
         wait_until(lambda: cluster.info(1)["serves"], "the new shard")
         cluster.resume(2)
         wait_until(lambda: "refuse this node's shard" in cluster.page(1, "/readyz")[1], "the refusal")

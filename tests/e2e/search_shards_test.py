@@ -185,16 +185,16 @@ class SearchInShards(unittest.TestCase):
 
     def test_shards_of_two_releases_search_together(self):
         self.begin().kill_all()  # for the expected replies
-        cluster = self.enterContext(Groups(SERVER, first=2, size=1, start=False))
+        cluster = self.enterContext(Groups(released_program(NEWEST, "kvorum-server", self.folder), first=2, size=1))
+        cluster.settle(2)
+        cluster.terminate(1)
+        cluster.server = SERVER
         cluster.start(1)
-        cluster.server = released_program(NEWEST, "kvorum-server", self.folder)
-        cluster.start(2)
         cluster.settle(2)
         eventually(lambda: cluster.ask(1, *CREATE), "the index")
         self.fill(cluster)
         self.check_all_nodes(cluster)
         cluster.terminate(2)
-        cluster.server = SERVER
         cluster.start(2)
         cluster.settle(2)
         self.check_all_nodes(cluster)

@@ -36,6 +36,9 @@ class Sequence:
                  Role(choice(layout.owners), proxy=False, readonly=True),
                  Role(choice(nodes), tracking=choice([("ON",), ("ON", "NOLOOP")])),
                  Role(choice(layout.owners), tracking=choice([("ON",), ("ON", "BCAST", "PREFIX", "{")]))]
+        if "BCAST" in roles[-1].tracking and len(nodes) > len(layout.owners):
+            # With several shards, a proxy port refuses it.
+            roles[-1] = roles[-1]._replace(node=layout.leader, proxy=False)
         self.everyone = [self.connect(role) for role in roles]
 
     def connect(self, role: Role) -> Participant:

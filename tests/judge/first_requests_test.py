@@ -118,6 +118,8 @@ class FirstRequests(unittest.TestCase):
         with Groups(SERVER, first=2, options=OPTIONS, start=False) as cluster:
             for node in (1, 4, 5, 6):
                 cluster.start(node)
+            wait_until(lambda: "this shard is empty" in cluster.log_tail(4), "the wait for the first shard")
+            cluster.ask(4, "RAFT", "BEGIN")
             wait_until(lambda: cluster.has_started(4), "the second shard")
             with RawClient(cluster.nodes[4].proxy_port, timeout=TIMEOUT_S) as client:
                 change = [step("ACL", "SETUSER", "app", "on")]
