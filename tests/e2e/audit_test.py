@@ -82,26 +82,27 @@ class Content(unittest.TestCase):
         flush = "redis.call('flushall')"
         cluster.ask(leader, "FUNCTION", "LOAD", f"#!lua name=l\nredis.register_function('f', function() {flush} end)",
                     proxy=True)
-        forms = [[("FLUSHALL",)], [("CLIENT", "REPLY", "OFF"), ("FLUSHALL",)]]
-        for key in key_in(0, 8191), key_in(8192, 16383):
-            forms += [[("EVAL", flush, 1, key)], [("FCALL", "f", 1, key)],
-                      [("MULTI",), ("SCRIPT", "FLUSH"), ("EVAL", flush, 1, key), ("EXEC",)]]
-        # With several shards, only the cluster port takes a flush in a transaction.
+        forms = [[("FLUSHALL",)], [("CLIENT", "REPLY", "OFF"), ("FLUSHALL",)], None]
+        cases = [(number, True, commands) for number in (1, 2) for commands in forms]
+        # With several shards, only the cluster port takes a flush in a script or a transaction.
+        for number, key in (leader, key_in(0, 8191)), (cluster.leader_of(max(cluster.nodes)), key_in(8192, 16383)):
+            cases += [(number, False, commands) for commands in (
+                [("EVAL", flush, 1, key)], [("FCALL", "f", 1, key)],
+                [("MULTI",), ("SCRIPT", "FLUSH"), ("EVAL", flush, 1, key), ("EXEC",)])]
         with cluster.client(leader) as client:
             self.assertEqual(client.pipeline([("AUTH", "ops", "pw"), ("MULTI",), ("FLUSHDB",), ("EXEC",)])[-1], ["OK"])
             expected = [["ops", address_of(client)]]
-        for number in 1, 2:
-            for commands in [*forms, None]:
-                with cluster.client(number, proxy=True) as client:
-                    client("AUTH", "ops", "pw")
-                    expected.append(["ops", address_of(client)])
-                    if commands is None:  # This client closes at once.
-                        client.send(("FLUSHALL",))
-                        continue
-                    for command in *commands, ("CLIENT", "REPLY", "ON"), ("PING",):
-                        client.send(command)
-                    while (reply := client.read()) != "PONG":
-                        self.assertNotIsInstance(reply, ReplyError, commands)
+        for number, proxy, commands in cases:
+            with cluster.client(number, proxy=proxy) as client:
+                client("AUTH", "ops", "pw")
+                expected.append(["ops", address_of(client)])
+                if commands is None:  # This client closes at once.
+                    client.send(("FLUSHALL",))
+                    continue
+                for command in *commands, ("CLIENT", "REPLY", "ON"), ("PING",):
+                    client.send(command)
+                while (reply := client.read()) != "PONG":
+                    self.assertNotIsInstance(reply, ReplyError, commands)
 
         def flushes():
             return [line.split("\t")[1:] for line in query(cluster, "Who flushed the data?").splitlines()]

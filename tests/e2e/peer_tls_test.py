@@ -126,6 +126,8 @@ class Stability(unittest.TestCase):
         most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
         resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
         with ThirtyTwoShards(SERVER) as cluster, ThreadPoolExecutor(285) as pool:
+            cluster.wait_for_log(1, "this shard is empty")
+            self.assertEqual(cluster.send(1, "RAFT", "BEGIN"), "OK")
             leader = cluster.wait_for_leader()
             term = cluster.term()
             all_connected = threading.Barrier(285, timeout=PATIENCE_S)
