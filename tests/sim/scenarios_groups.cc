@@ -133,7 +133,7 @@ void RelayedWritesOutliveALeader(Lab& lab) {
              "the pop gets the job");
 }
 
-// 3 x 3 nodes, two directions, four times a second.
+// 3 x 3 nodes and each leader's key counts, two directions, four times a second.
 void TrafficBetweenGroupsIsConstant(Lab& lab) {
   const NodeId leader = BeginWithLearners(lab);
   MustTell(lab, kDivideLine);
@@ -151,8 +151,8 @@ void TrafficBetweenGroupsIsConstant(Lab& lab) {
     lab.Run(1'000'000);
     lab.world().Trace("messages between groups in a second with " + std::to_string(writes) +
                       " writes: " + std::to_string(between));
-    lab.Expect(between >= 54 && between <= 72,
-               "18 messages in each tick, not " + std::to_string(between));
+    lab.Expect(between >= 72 && between <= 96,
+               "24 messages in each tick, not " + std::to_string(between));
   }
   lab.Untap();
 }

@@ -237,9 +237,10 @@ void ExpiryDuringAHandoverIsAnnouncedOnce(Lab& lab) {
   lab.plan.settings = {
       {store::Setting::kNotifyKeyspaceEvents, store::EventClass('E') | store::EventClass('x')}};
   ThreeShards shards(lab);
-  std::string heard;
+  std::deque<std::string> heard_by_each;
   std::deque<Talker> subscribers;
   for (const NodeId id : {NodeId(1 + lab.rng.Below(3)), NodeId(7)}) {
+    std::string& heard = heard_by_each.emplace_back();
     subscribers.emplace_back(lab, id).Say({"SUBSCRIBE", "__keyevent@0__:expired"},
                                           [&heard](const std::string& bytes) { heard += bytes; });
   }
@@ -256,10 +257,12 @@ void ExpiryDuringAHandoverIsAnnouncedOnce(Lab& lab) {
   lab.Untap();
   shards.Await(ThreeShards::kLow);
   lab.Run(3'000'000);
-  std::vector<std::string> keys = BulksIn(heard);
-  std::erase_if(keys, [](const std::string& word) { return !word.starts_with("{b}"); });
-  lab.Expect(keys.size() == kKeys && std::set(keys.begin(), keys.end()).size() == kKeys,
-             "one event for each key, not " + std::to_string(keys.size()));
+  for (const std::string& heard : heard_by_each) {
+    std::vector<std::string> keys = BulksIn(heard);
+    std::erase_if(keys, [](const std::string& word) { return !word.starts_with("{b}"); });
+    lab.Expect(keys.size() == kKeys && std::set(keys.begin(), keys.end()).size() == kKeys,
+               "one event for each key, not " + std::to_string(keys.size()));
+  }
 }
 
 // Scripts publish m1 and m2 at the slot's old owner, and m3 at its new one.

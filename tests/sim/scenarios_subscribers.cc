@@ -134,6 +134,8 @@ class Subscriber {
       : talker_(lab, at) {
     talker_.Say(request, [this](const std::string& bytes) { heard_ += bytes; });
     lab.Run(20 * kMsUs);
+    // A node that does not answer delays the confirmation.
+    lab.Until([this] { return !heard_.empty(); }, kSecondUs);
     lab.Expect(heard_.starts_with("*3"), "a confirmation, not: " + heard_);
   }
 
