@@ -166,7 +166,7 @@ void Set(LocalCall& call) {
   const bool shares_password = SharesPassword(call);
   std::vector<std::string> words = GroupPart(changed, call.argv, shares_password);
   if (!FitsFeatureLevel(call, words)) return;
-  // That confirms the sender's login, so that it outlives the old password.
+  // A read point confirms the sender's login, so that it outlives the old password.
   const bool fans_out = call.node.ownership().IsSharded() && !call.in_transaction;
   if (fans_out && !call.session.login.confirmed &&
       std::ranges::contains(words, store::kRequirepass) && !IsAtReadPoint(call))

@@ -218,7 +218,7 @@ void CheckQuorum(LocalCall& call) {
 
 void SentinelFailover(LocalCall& call) {
   if (!IsOurs(call, call.argv[2])) return call.reply.Error(kErrName);
-  // It would move another leadership than the one that this node names.
+  // A failover would move another leadership than the one that this node names.
   if (call.node.neighbours().IsShardClosed())
     return call.reply.Error(call.node.neighbours().Retired());
   FailOverToAnyNode(call);

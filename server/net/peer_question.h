@@ -25,7 +25,7 @@ class PeerExchange {
  public:
   PeerExchange(const Hello& hello, const std::vector<std::string>& argv);
 
-  // Call it once, when connected to the IP address `peer`.
+  // Call it once, when `socket` is connected.
   Status Start(const PeerCredentials& credentials, int socket);
   // Returns the bytes to send, which may be none. The first call has no input.
   Result<std::string> Read(std::string_view input);

@@ -65,7 +65,7 @@ TEST_F(ClusterClients, ANewPasswordLogsOutNeitherItsSenderNorAClientOfAnotherSha
   EXPECT_TRUE(At(Follower())("PING").starts_with("-NOAUTH"));
 }
 
-// It gets no more changes of users.
+// A retired node gets no more changes of users.
 TEST_F(ClusterClients, ARetiredNodeNeitherControlsNorOverhearsTheOthers) {
   DrainThirdShard();
   const Client admin = At(7, PortKind::kCluster);

@@ -326,7 +326,7 @@ TEST(ProxyScopePage, ListsTheScopeOfEachCommand) {
     return;
   }
   EXPECT_EQ(page.substr(begin, size), table)
-      << "KVORUM_REWRITE=1 server_test --gtest_filter='ProxyScopePage*' writes it anew";
+      << "KVORUM_REWRITE=1 server_test --gtest_filter='ProxyScopePage*' rewrites it";
 }
 
 }  // namespace

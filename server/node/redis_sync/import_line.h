@@ -17,7 +17,7 @@ class ImportLine {
   ImportLine(const Surroundings& around, bool is_new_node);
 
   [[nodiscard]] bool is_new() const { return given_ != noted_; }
-  // It replaces another path.
+  // The line replaces one with another path.
   [[nodiscard]] bool is_changed() const { return is_new() && !noted_.empty(); }
   // This is the node's first start.
   [[nodiscard]] bool is_first() const { return is_first_; }
