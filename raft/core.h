@@ -27,13 +27,15 @@
 //
 // The core calls nothing, holds no clock and no randomness of its own, and is used by one thread.
 //
-// Reads (docs/internals/architecture.md). LeaseRead answers at once while the leader's lease holds.
-// The lease is short and independent of the election timeout. It begins when the leader *sends* a
-// round, and counts when a majority has answered that round. A member that answers a round makes a
-// promise: it votes for nobody, itself included, until the lease has passed. It measures that time
-// on its own clock, from the arrival of the round, stretched by the drift bound. Promises are in
-// memory only, so a member that starts behaves as if it had just made its longest one. RequestRead
-// asks a majority instead (thesis 6.4) and trusts no clock.
+// Reads (docs/internals/architecture.md). RequestRead asks a majority (thesis 6.4), and
+// ConfirmedRead needs no round where the reader and the leader are one. Neither trusts a clock.
+//
+// LeaseRead answers at once while the leader's lease holds. The lease is short and independent of
+// the election timeout. It begins when the leader *sends* a round, and counts when a majority has
+// answered that round. A member that answers a round makes a promise: it votes for nobody, itself
+// included, until the lease has passed. It measures that time on its own clock, from the arrival of
+// the round, stretched by the drift bound. Promises are in memory only, so a member that starts
+// behaves as if it had just made its longest one.
 //
 // Every round gives a lease of Options::lease_us. If two round trips take longer, heartbeats ask
 // for that much. Each answer says how much its promise covers, and the leader relies on no more.
@@ -211,6 +213,9 @@ class Core {
   // The read point by lease: serve the read when applied() has reached it. Nothing: this member
   // does not lead, has no lease, or has committed no entry of this term yet.
   [[nodiscard]] std::optional<Index> LeaseRead();
+  // The read point for reads that arrived at `reader` before it was last known to be in this term.
+  // 0: at this member. Nothing: the two are no quorum, or this member is no ready leader.
+  [[nodiscard]] std::optional<Index> ConfirmedRead(NodeId reader) const;
   // The read point by asking a majority. All requests of a turn share one id and one round.
   // Nothing: this member does not lead. Requests end with the role: after a change of role no
   // answer comes.

@@ -53,6 +53,13 @@ Micros Core::GrantLease(const Heartbeat& m) {
   return m.sent_at + lease_us_;
 }
 
+// A later leader needs the vote of one of the two, so none was elected when the reads arrived.
+std::optional<Index> Core::ConfirmedRead(NodeId reader) const {
+  const auto confirms = [&](NodeId id) { return id == options_.id || id == reader; };
+  if (!IsReadyLeader() || !QuorumValue(configuration(), confirms)) return std::nullopt;
+  return commit_;
+}
+
 // A read does not wait until the round under way has ended, to share the next one with others: that
 // makes GET slower.
 std::optional<ReadId> Core::RequestRead() {
