@@ -93,6 +93,7 @@ void Member::EndTurn() {
   time_.KeepTime(applied_term_ == core_.term());
   NoticeLeadership();
   reads_.Serve();
+  reads_.TurnEnds();
   MeasureLag();
   streams_.Tick(now_.boot_us, core_.election_timeout_us());
   TendLog();
@@ -211,8 +212,14 @@ void Member::Heed(NodeId from, raft::Message message) {
     return;
   }
   core_.Step(from, message);
-  if (const auto* beat = std::get_if<raft::Heartbeat>(&message)) time_.Heard(from, *beat);
-  if (std::holds_alternative<raft::HeartbeatReply>(message)) streams_.Heard(from);
+  if (const auto* beat = std::get_if<raft::Heartbeat>(&message)) {
+    time_.Heard(from, *beat);
+    reads_.NoteRequest();
+  }
+  if (std::holds_alternative<raft::HeartbeatReply>(message)) {
+    streams_.Heard(from);
+    reads_.NoteConfirmation();
+  }
   if (const auto* reply = std::get_if<raft::InstallSnapshotReply>(&message)) {
     if (core_.IsLeader()) streams_.OnReply(from, *reply, now_.boot_us);
   }
@@ -260,9 +267,9 @@ void Member::Persisted(BatchNumber number) {
   }
 }
 
-ReadStart Member::StartRead() {
+ReadStart Member::StartRead(NodeId origin) {
   if (!KnowsTime()) return ReadElsewhere{};
-  if (core_.IsLeader()) return reads_.StartAtLeader();
+  if (core_.IsLeader()) return reads_.StartAtLeader(origin);
   // A node that takes no entries may not reach the leader's read point for long.
   if (core_.leader() == NodeId() || unheard_ || !AppliesEntries()) return ReadElsewhere{};
   return reads_.StartAtFollower();

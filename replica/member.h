@@ -103,7 +103,8 @@ class Member {
   }
   // Starts a linearizable read, on any member. A follower asks the leader for a read point (thesis
   // 6.4), once a turn for all reads, and serves them when it has applied that much.
-  ReadStart StartRead();
+  // `origin`: the follower that has forwarded the read to this leader, in the present term.
+  ReadStart StartRead(NodeId origin = {});
   raft::ChangeResult ProposeChange(const raft::Change& change) {
     return core_.ProposeChange(change);
   }
@@ -185,6 +186,10 @@ class Member {
   }
   // This member leads, and also serves reads and writes.
   [[nodiscard]] bool Serves() const { return Leads() && machine_.meets_minimum(); }
+  // Reads here or at another member may be waiting for the end of this turn.
+  [[nodiscard]] bool HasConfirmation() const { return reads_.has_confirmation(); }
+  // Another member has readers, whose next confirmation would wait for a long turn.
+  [[nodiscard]] bool IsAskedOften() const { return reads_.is_asked_often(); }
   [[nodiscard]] const Lag& lag() const { return lag_; }
   // This member will apply the leader's next entry soon, and not from a snapshot.
   [[nodiscard]] bool KeepsUp() const;

@@ -14,7 +14,7 @@ namespace kvorum::replica {
 
 struct Options {
   raft::Options raft;
-  bool lease_reads = true;  // false: every read asks a majority
+  bool lease_reads = false;  // true: a leader with a lease needs no majority for a read
   LogSettings log;
   uint64_t snapshot_rate = 0;  // to followers, bytes a second; 0: no limit
   Micros indoubt_timeout_us = 5'000'000;

@@ -5,17 +5,25 @@
 
 namespace kvorum::replica {
 
-ReadStart ReadPoints::StartAtLeader() {
-  if (member_.options.lease_reads) {
-    if (const std::optional<Index> index = member_.core.LeaseRead()) {
-      member_.stats.reads_by_lease.Add();
-      if (reads_.empty() && member_.machine.applied() >= *index) return ReadNow{};
-      reads_.push_back({++last_ticket_, ReadId(), ReadId(), *index});
-      return ReadLater{last_ticket_};
-    }
+std::optional<Index> ReadPoints::PointByLease() {
+  return member_.options.lease_reads ? member_.core.LeaseRead() : std::nullopt;
+}
+
+ReadStart ReadPoints::StartAt(Index index) {
+  if (reads_.empty() && member_.machine.applied() >= index) return ReadNow{};
+  reads_.push_back({++last_ticket_, ReadId(), ReadId(), index});
+  return ReadLater{last_ticket_};
+}
+
+ReadStart ReadPoints::StartAtLeader(NodeId origin) {
+  if (const std::optional<Index> index = PointByLease()) {
+    member_.stats.reads_by_lease.Add();
+    return StartAt(*index);
   }
-  const ReadId id = *member_.core.RequestRead();
   member_.stats.reads_by_quorum.Add();
+  if (const std::optional<Index> index = member_.core.ConfirmedRead(origin)) return StartAt(*index);
+  NoteConfirmation();
+  const ReadId id = *member_.core.RequestRead();
   if (reads_.empty() || reads_.back().id != id) {
     reads_.push_back({++last_ticket_, id, ReadId(), Index()});
   }
@@ -24,11 +32,20 @@ ReadStart ReadPoints::StartAtLeader() {
 
 ReadStart ReadPoints::StartAtFollower() {
   member_.stats.reads_by_leader.Add();
+  NoteConfirmation();
   if (!std::exchange(asks_, true)) ++last_asked_;
   if (reads_.empty() || reads_.back().asked != last_asked_) {
     reads_.push_back({++last_ticket_, ReadId(), last_asked_, Index()});
   }
   return ReadLater{last_ticket_};
+}
+
+// Regular heartbeats and the probes of an idle node are further apart.
+void ReadPoints::NoteRequest() {
+  NoteConfirmation();
+  const Micros now = member_.now.boot_us;
+  const Micros heartbeat = member_.options.raft.heartbeat_us;
+  if (now - std::exchange(requested_at_, now) < heartbeat / 2) asked_often_until_ = now + heartbeat;
 }
 
 std::optional<Micros> ReadPoints::AskAgainAt() const {
@@ -52,18 +69,20 @@ bool ReadPoints::AskLeader(bool overdue) {
 
 void ReadPoints::LeaderAnswers(NodeId from, const raft::ReadIndexReply& reply) {
   if (reply.life != member_.options.life) return;
+  NoteConfirmation();
   member_.core.LearnCommit(from, reply.term, reply.index);
   PointKnown(&WaitingRead::asked, reply.id, reply.index);
 }
 
-// Proves leadership as for reads of this node's clients. The proof begins after the question was
-// heard.
+// A question confirms the leader only for the reads behind it: others may have arrived after it was
+// sent. A round begins after the question was heard.
 void ReadPoints::AnswerFollowers() {
   for (Asked& asked : asked_) {
     if (asked.id != ReadId() || !member_.core.IsLeader() || asked.ask.term != member_.core.term())
       continue;
+    const auto by_lease = [this] { return PointByLease(); };
     if (const std::optional<Index> index =
-            member_.options.lease_reads ? member_.core.LeaseRead() : std::nullopt) {
+            member_.core.ConfirmedRead(asked.from).or_else(by_lease)) {
       member_.seams.transport.Send(
           asked.from,
           raft::ReadIndexReply{member_.core.term(), asked.ask.life, asked.ask.id, *index});

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Linearizable reads (thesis 6.4). A read gets a point of the log, and is served when the machine
-// has applied that much. The point is the commit index of a leader that has proved that it leads:
+// has applied that much. The point is the commit index of a leader that has proved, after the
+// read's arrival, that it leads:
 //
-//   on a leader with a lease      known at once
-//   on a leader without one       known when a majority has answered
-//   on a follower                 asked of the leader, once a turn for all reads
+//   on the leader    known when a majority has answered; at once for a sole voter, or with a lease
+//   on a follower    asked of the leader, once a turn for all reads. The question counts as that
+//                    follower's answer, so with three voters the leader asks nobody else.
 //
 // Reads are served in the order in which they began.
 #pragma once
@@ -31,16 +32,24 @@ class ReadPoints {
  public:
   explicit ReadPoints(const Context& member) : member_(member) {}
 
-  ReadStart StartAtLeader();
+  // `origin`: see Member::StartRead.
+  ReadStart StartAtLeader(NodeId origin);
   ReadStart StartAtFollower();
 
   // A follower asks for a read point. The answer is given at the end of the turn, so the proof of
   // leadership is newer than the question.
   void FollowerAsks(NodeId from, const raft::ReadIndex& ask) {
     asked_.push_back({from, ask, ReadId()});
+    NoteRequest();
   }
   void LeaderAnswers(NodeId from, const raft::ReadIndexReply& reply);
   void MajorityAnswers(const raft::Output::Read& read);
+  // This turn sends or has received a message that a read may wait for.
+  void NoteConfirmation() { has_confirmation_ = true; }
+  [[nodiscard]] bool has_confirmation() const { return has_confirmation_; }
+  // Such a message needs an answer: a heartbeat, or a follower's question.
+  void NoteRequest();
+  [[nodiscard]] bool is_asked_often() const { return member_.now.boot_us < asked_often_until_; }
   // The leader or the term has changed, so no answer will come.
   void LoseAll();
 
@@ -50,6 +59,7 @@ class ReadPoints {
   // so.
   bool AskLeader(bool overdue);
   void Serve();
+  void TurnEnds() { has_confirmation_ = false; }
 
   // When the question to the leader is repeated. Nothing: no question is open.
   [[nodiscard]] std::optional<Micros> AskAgainAt() const;
@@ -69,6 +79,8 @@ class ReadPoints {
     ReadId id;  // set while a majority is being asked for it
   };
 
+  [[nodiscard]] std::optional<Index> PointByLease();
+  ReadStart StartAt(Index index);
   void PointKnown(ReadId WaitingRead::* who, ReadId up_to, Index index);
 
   Context member_;
@@ -78,6 +90,9 @@ class ReadPoints {
   bool asks_ = false;         // in this turn
   Micros asked_at_ = 0;       // the last question was sent then
   std::vector<Asked> asked_;  // questions of followers
+  bool has_confirmation_ = false;
+  Micros requested_at_ = 0;
+  Micros asked_often_until_ = 0;
 };
 
 }  // namespace kvorum::replica

@@ -10,6 +10,7 @@ namespace kvorum::replica {
 namespace {
 
 constexpr uint64_t kLife = 1;  // the fixture's
+constexpr NodeId kNoVoter(9);
 
 class FollowerReads : public ::testing::Test {
  protected:
@@ -126,10 +127,9 @@ class ReadsForFollowers : public ::testing::Test {
     node_.Receive(kPeer, node_.Acknowledge(Index(1)));
     term_ = node_.member().core().term();
   }
-  std::vector<raft::ReadIndexReply> Ask(Term term, Micros passed = 0) {
-    node_.Turn([&] { node_.member().Receive(kOther, raft::ReadIndex{term, 7, ReadId(3)}); },
-               passed);
-    std::vector<raft::ReadIndexReply> replies = node_.Sent<raft::ReadIndexReply>(kOther);
+  std::vector<raft::ReadIndexReply> Ask(Term term, NodeId from = kOther) {
+    node_.Receive(from, raft::ReadIndex{term, 7, ReadId(3)});
+    std::vector<raft::ReadIndexReply> replies = node_.Sent<raft::ReadIndexReply>(from);
     std::erase_if(replies, [](const auto& reply) { return reply.id == ReadId(); });
     return replies;
   }
@@ -138,29 +138,43 @@ class ReadsForFollowers : public ::testing::Test {
   Term term_;
 };
 
-TEST_F(ReadsForFollowers, AnsweredAtOnceByLease) {
-  node_.Turn([] {}, 50'000);
-  node_.Receive(kPeer, node_.Acknowledge(Index(1)));
+TEST_F(ReadsForFollowers, TheQuestionOfOneOfThreeVotersNeedsNoRound) {
+  node_.Sent<raft::Heartbeat>(kPeer);
   const auto replies = Ask(term_);
   ASSERT_EQ(replies.size(), 1U);
   EXPECT_EQ(replies[0].life, 7U);
   EXPECT_EQ(replies[0].id, ReadId(3));
   EXPECT_EQ(replies[0].index, Index(1));
+  EXPECT_TRUE(node_.Sent<raft::Heartbeat>(kPeer).empty());
 }
 
-TEST_F(ReadsForFollowers, AnsweredWhenAMajorityHasAnsweredIfTheLeaseHasLapsed) {
-  EXPECT_TRUE(Ask(term_, 20'000).empty());
-  node_.Turn();
-  EXPECT_TRUE(node_.Sent<raft::ReadIndexReply>(kOther).empty());
-  node_.Receive(kPeer, node_.Acknowledge(Index(1)));
-  EXPECT_EQ(node_.Sent<raft::ReadIndexReply>(kOther).size(), 1U);
+TEST_F(ReadsForFollowers, TheQuestionConfirmsNoReadOfTheLeader) {
+  node_.Turn([&] { EXPECT_TRUE(std::holds_alternative<ReadLater>(node_.member().StartRead())); });
+  node_.Events();
+  EXPECT_EQ(Ask(term_).size(), 1U);
+  EXPECT_EQ(node_.Events(), "");
 }
 
-TEST_F(ReadsForFollowers, NoLeaseWithQuorumReads) {
-  node_.member().SetLeaseReads(false);
+TEST_F(ReadsForFollowers, AForwardedReadNeedsNoRound) {
+  node_.Turn(
+      [&] { EXPECT_TRUE(std::holds_alternative<ReadNow>(node_.member().StartRead(kOther))); });
+}
+
+TEST_F(ReadsForFollowers, ANodeWithoutAVoteIsAnsweredByTheLease) {
+  node_.member().SetLeaseReads(true);
   node_.Turn([] {}, 50'000);
   node_.Receive(kPeer, node_.Acknowledge(Index(1)));
-  EXPECT_TRUE(Ask(term_).empty());
+  EXPECT_EQ(Ask(term_, kNoVoter).size(), 1U);
+}
+
+TEST_F(ReadsForFollowers, ANodeWithoutAVoteIsAnsweredAfterARound) {
+  node_.Turn([] {}, 50'000);
+  node_.Receive(kPeer, node_.Acknowledge(Index(1)));
+  EXPECT_TRUE(Ask(term_, kNoVoter).empty());
+  node_.Turn();
+  EXPECT_TRUE(node_.Sent<raft::ReadIndexReply>(kNoVoter).empty());
+  node_.Receive(kPeer, node_.Acknowledge(Index(1)));
+  EXPECT_EQ(node_.Sent<raft::ReadIndexReply>(kNoVoter).size(), 1U);
 }
 
 TEST_F(ReadsForFollowers, WhatWasMeantForALeaderOfAnotherTermIsNotAnswered) {
@@ -171,10 +185,10 @@ TEST_F(ReadsForFollowers, WhatWasMeantForALeaderOfAnotherTermIsNotAnswered) {
 }
 
 TEST_F(ReadsForFollowers, NothingIsSaidByWhoDoesNotLeadAnyMore) {
-  EXPECT_TRUE(Ask(term_, 20'000).empty());
+  EXPECT_TRUE(Ask(term_, kNoVoter).empty());
   node_.Receive(kPeer, raft::Heartbeat{term_ + 1, Index(), Round(1)});
   node_.Turn();
-  EXPECT_TRUE(node_.Sent<raft::ReadIndexReply>(kOther).empty());
+  EXPECT_TRUE(node_.Sent<raft::ReadIndexReply>(kNoVoter).empty());
 }
 
 }  // namespace

@@ -14,6 +14,7 @@ bool AtOnce(const ReadStart& start) { return std::holds_alternative<ReadNow>(sta
 class MemberReads : public ::testing::Test {
  protected:
   MemberReads() {
+    node_.member().SetLeaseReads(true);
     node_.BecomeLeader();
     node_.Receive(kPeer, node_.Acknowledge(Index(1)));
     node_.Events();
