@@ -323,5 +323,34 @@ TEST_F(Scheduling, AClientWaitsForOneLinkAtATime) {
   EXPECT_EQ(scheduler_.BrokenInvariant(/*has_writes=*/false, /*has_sent=*/false), "");
 }
 
+TEST_F(Scheduling, ATurnWithAConfirmationAdmitsOnlyCheapRequests) {
+  scheduler_.BeginTurn();
+  scheduler_.Yield();
+  EXPECT_FALSE(AdmitInVisit(accounts_[0], Resource::kTurn, kQuantumNs));
+  EXPECT_TRUE(AdmitInVisit(accounts_[1], Resource::kTurn, kRequestNs));
+  EXPECT_EQ(scheduler_.VisitNext(Resource::kTurn), nullptr);
+  EXPECT_TRUE(scheduler_.WantsTurn(/*takes_writes=*/true));
+}
+
+TEST_F(Scheduling, ANodeThatConfirmsReadsHasShorterTurns) {
+  scheduler_.BeginTurn(/*confirms=*/true);
+  EXPECT_EQ(FillTurn(accounts_[0]), kConfirmingTurnNs);
+  scheduler_.BeginTurn(/*confirms=*/false);
+  EXPECT_EQ(FillTurn(accounts_[0]), kLongTurnNs);
+}
+
+TEST_F(Scheduling, ConfirmationsInEveryTurnStarveNobody) {
+  for (int round = 0; round < 3; ++round) {
+    scheduler_.BeginTurn();
+    scheduler_.Yield();
+    EXPECT_FALSE(AdmitInVisit(accounts_[0], Resource::kTurn, kQuantumNs));
+    scheduler_.EndVisit();
+    scheduler_.BeginTurn();
+    scheduler_.Yield();
+    EXPECT_EQ(scheduler_.VisitNext(Resource::kTurn), &accounts_[0]);
+    scheduler_.EndVisit();
+  }
+}
+
 }  // namespace
 }  // namespace kvorum::server

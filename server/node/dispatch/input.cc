@@ -20,7 +20,8 @@ bool WillRead(const Session& session) {
 
 void Input::ProcessSessions() {
   budget_.BeginTurn(around_.stopwatch().Read());
-  sessions_.scheduler().BeginTurn();
+  sessions_.scheduler().BeginTurn(around_.member().IsAskedOften());
+  YieldToConfirmations();
   sessions_.GrantMemory();
   // These are dirty too, and would be stalled again in the order of that list.
   while (!budget_.TurnIsOver() && VisitNext(Resource::kLink)) budget_.BeginShare();
@@ -28,8 +29,13 @@ void Input::ProcessSessions() {
   const bool had_time = !budget_.TurnIsOver();
   VisitDirty();
   waiting_go_first_ = had_time && budget_.TurnIsOver();
+  YieldToConfirmations();
   VisitWaiting();
   sessions_.scheduler().EndVisit();
+}
+
+void Input::YieldToConfirmations() {
+  if (around_.member().HasConfirmation()) sessions_.scheduler().Yield();
 }
 
 // Writes come first, because they only have to be proposed.
@@ -145,6 +151,7 @@ bool Input::ProcessBacklog(Session& session) {
 // Fetches the keys of waiting reads, so that the thread waits for memory once and not for each key.
 // Keys of writes are fetched when they are applied.
 void Input::FetchAhead(std::span<Session* const> sessions) const {
+  if (reads_.last_read_waited()) return;
   std::array<std::string_view, store::Machine::kKeysAhead> keys;
   size_t count = 0;
   for (const Session* session : sessions.first(std::min(sessions.size(), keys.size()))) {
@@ -158,7 +165,7 @@ void Input::FetchAhead(std::span<Session* const> sessions) const {
 }
 
 void Input::FetchAhead(const Session& session) const {
-  if (!WillRead(session)) return;
+  if (!WillRead(session) || reads_.last_read_waited()) return;
   std::array<std::string_view, store::Machine::kKeysAhead> keys;
   const size_t count = resp::PeekArguments(session.Unparsed(), keys);
   if (count > 1) around_.machine().Prefetch(session.database, std::span(keys).first(count));

@@ -32,6 +32,7 @@ class Input {
   bool ProcessInput(Session& session);
 
  private:
+  void YieldToConfirmations();
   void VisitDirty();
   void VisitWaiting();
   // False: no session may go now.

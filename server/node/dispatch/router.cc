@@ -95,7 +95,7 @@ std::optional<Verdict> Router::TryAsRead(Session& session, const Request& reques
       !replies_.Admits(session, replies_.To(Destination::Kind::kThisShard))) {
     return std::nullopt;
   }
-  const replica::ReadStart start = around_.member().StartRead();
+  const replica::ReadStart start = reads_.Start(session);
   if (std::holds_alternative<replica::ReadElsewhere>(start)) return std::nullopt;
   return RunAtReadPoint(session, request, row, start);
 }
@@ -325,7 +325,7 @@ Verdict Router::RunRead(Session& session, const Request& request, const store::C
   if (session.Owed() && !replies_.Admits(session, replies_.To(Destination::Kind::kThisShard))) {
     return sessions_.Stalled(session, Stall::kOrder);
   }
-  const replica::ReadStart start = around_.member().StartRead();
+  const replica::ReadStart start = reads_.Start(session);
   if (std::holds_alternative<replica::ReadElsewhere>(start))
     return Elsewhere(session, request, row);
   return *RunAtReadPoint(session, request, row, start);

@@ -53,6 +53,7 @@ void Reads::RunLater(Session& session, const Request& request, const store::Comm
       row.route == store::Route::kRead ? RequestQueue::Kind::kRead : RequestQueue::Kind::kTentative;
   replies_.Add(session, kind, request, &row, replies_.To(Destination::Kind::kThisShard));
   session.queue.NoteRead(ticket);
+  last_read_waited_ = true;
   if (row.Has(store::kFlagSliced)) session.queue.NoteSlicedRead();
   if (session.lists.readers.Set()) readers_.push_back(&session);
   if (row.pin == nullptr || ticket == 0) return;
@@ -71,6 +72,7 @@ void Reads::Ready(replica::ReadTicket up_to) {
 
 std::optional<Verdict> Reads::TryHere(Session& session, const Request& request,
                                       const store::CommandRow& row) {
+  last_read_waited_ = false;
   const Outcome outcome = Execute(Present(session), session, request, row, kNotQueued);
   if (outcome == Outcome::kDone) return Verdict::kDone;
   if (session.queue.sliced_read() != nullptr) {
@@ -89,7 +91,7 @@ void Reads::RunBefore(Session& session, QueuePlace write, uint32_t command) {
   while (session.queue.HasReadBefore(write)) {
     const QueuePlace place = session.queue.first_read();
     const RequestQueue::Item& read = session.queue[place];
-    const BorrowedArgv argv = read.request.arguments();
+    const BorrowedArgv argv = read.arguments();
     if (LostItsSlot(session, *read.row, argv)) {
       replies_.ReadInDoubt(session);
       continue;
@@ -251,19 +253,22 @@ const RequestQueue::Item* Reads::ReadyHead(const Session& session) const {
   return waits && head.ticket <= ready_ ? &head : nullptr;
 }
 
-// Fetches keys as Input::FetchAhead does, for reads that had to wait.
+// Fetches keys as Input::FetchAhead does, for reads that had to wait: those of one session's
+// pipeline, or of several sessions with one read each.
 void Reads::FetchHeads(std::span<Session* const> sessions) const {
   std::array<std::string_view, store::Machine::kKeysAhead> keys;
   size_t count = 0;
   uint8_t database = 0;
   for (const Session* const session : sessions.first(std::min(sessions.size(), keys.size()))) {
-    if (ReadyHead(*session) == nullptr) continue;
     const RequestQueue& queue = session->queue;
+    if (ReadyHead(*session) == nullptr || (sessions.size() > 1 && queue.unanswered_reads() > 1))
+      continue;
     // So many items are certainly there.
     for (size_t i = 0; i < queue.unanswered_reads() && count < keys.size(); ++i) {
       const RequestQueue::Item& item = queue[queue.head() + i];
       const auto first = static_cast<size_t>(item.IsUnansweredRead() ? item.row->keys.first : 0);
-      if (first != 0 && first < item.request.argv.size()) keys[count++] = item.request.argv[first];
+      const BorrowedArgv argv = item.arguments();
+      if (first != 0 && first < argv.size()) keys[count++] = argv[first];
     }
     database = queue[queue.head()].request.database;
   }
@@ -272,19 +277,22 @@ void Reads::FetchHeads(std::span<Session* const> sessions) const {
 
 void Reads::ServeHeads(Session& session) {
   budget_.BeginShare();
+  // The scheduler has admitted these reads by an estimate, which may have been far too low.
+  const Micros share_ends_at = budget_.last_reading() + kQuantumNs / kNsPerUs;
   for (size_t done = 0; const RequestQueue::Item* const read = ReadyHead(session); ++done) {
     // The leader's reply to an earlier write may have come before the write is applied here.
     const Index written = session.queue.newest_write();
     const bool misses_write = around_.machine().applied() < written;
     if (misses_write && around_.member().core().commit() >= written) return;
-    if (done > 0 && budget_.ShareIsOver()) {
+    if (done > 0 && (budget_.ShareIsOver() || budget_.last_reading() >= share_ends_at)) {
       out_of_time_ = true;
       return;
     }
     Session* const only = &session;
-    if (done % store::Machine::kKeysAhead == 1) FetchHeads({&only, 1});
+    if (done % store::Machine::kKeysAhead == 0 && session.queue.unanswered_reads() > 1)
+      FetchHeads({&only, 1});
     const QueuePlace place = session.queue.head();
-    const BorrowedArgv argv = read->request.arguments();
+    const BorrowedArgv argv = read->arguments();
     const Request request = read->request.With(argv);
     const bool has_room =
         session.closed() ||
@@ -316,7 +324,8 @@ void Reads::Serve() {
   budget_.BeginTurn(around_.stopwatch().Read());
   size_t done = 0;
   for (; done < readers_.size() && !budget_.TurnIsOver(); ++done) {
-    if (done % store::Machine::kKeysAhead == 0) FetchHeads(std::span(readers_).subspan(done));
+    if (done % store::Machine::kKeysAhead == 0 && done + 1 < readers_.size())
+      FetchHeads(std::span(readers_).subspan(done));
     if (readers_[done]->account.WaitsFor(Resource::kTurn)) continue;
     sessions_.BeginVisit(*readers_[done]);
     ServeHeads(*readers_[done]);
@@ -344,7 +353,7 @@ void Reads::Lost() {
 // ---- read points without a read -----------------------------------------------------------------
 
 Reads::Answer Reads::AskReadPoint(Session& session) {
-  const replica::ReadStart start = around_.member().StartRead();
+  const replica::ReadStart start = Start(session);
   if (std::holds_alternative<replica::ReadNow>(start)) return Answer::kNow;
   const auto* later = std::get_if<replica::ReadLater>(&start);
   if (later == nullptr) return Answer::kUnknown;

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reads, and writes that are tried as reads. A leader with a lease answers at once if the session's
-// queue is empty. So does a follower whose client accepts old data. Other reads wait in the queue
-// (server/node/execute/replies.h), and run at the first of two moments:
+// Reads, and writes that are tried as reads. A leader that needs no round (replica/read_points.h)
+// answers at once if the session's queue is empty. So does a follower whose client accepts old
+// data. Other reads wait in the queue (server/node/execute/replies.h), and run at the first of two
+// moments:
 //
 //   Serve      The read is the head, and this node has applied its read index (replica/member.h)
 //              and the session's earlier writes.
@@ -52,6 +53,12 @@ class Reads {
         inner_(inner),
         budget_(budget) {}
 
+  // A forwarded command names its follower's term, like a request for a read index. The dispatcher
+  // has checked that it is this leader's.
+  replica::ReadStart Start(const Session& session) {
+    return around_.member().StartRead(IsBoundToTerm(session.source) ? session.remote.node
+                                                                    : NodeId());
+  }
   // Executes the read on the present state. The session's queue must be empty.
   Verdict RunHere(Session& session, const Request& request, const store::CommandRow& row) {
     return *TryHere(session, request, row);
@@ -98,6 +105,8 @@ class Reads {
     if (std::exchange(overdue_stalled_, false)) replies_.Resume(Stall::kOverdue);
   }
 
+  // A guess about the next read: its key need not be fetched when it is parsed.
+  [[nodiscard]] bool last_read_waited() const { return last_read_waited_; }
   [[nodiscard]] bool WantsTurn() const { return out_of_time_; }
   [[nodiscard]] bool empty() const { return readers_.empty() && questions_.empty(); }
 
@@ -157,6 +166,7 @@ class Reads {
   bool overdue_stalled_ = false;          // sessions wait for a time pulse
   bool lags_ = false;                     // reads go to the leader
   bool out_of_time_ = false;              // Serve has left reads that are ready
+  bool last_read_waited_ = false;
 };
 
 }  // namespace kvorum::server

@@ -42,7 +42,7 @@ bool Replies::MayPassReads(Session& session) const {
   RequestQueue& queue = session.queue;
   if (queue.had_sliced_read()) return false;
   const RequestQueue::Cost cost = queue.CostOfReads([&](const RequestQueue::Item& read) {
-    const BorrowedArgv argv = read.request.arguments();
+    const BorrowedArgv argv = read.arguments();
     const size_t present = around_.machine().ExpectedReply(*read.row, argv, read.request.database);
     const RequestCost expected =
         sessions_.Expect(session, Resource::kTurn, *read.row, read.request.With(argv));
@@ -228,7 +228,7 @@ void Replies::Advance(Session& session) {
       SetError(session, queue.head(), kClusterDown);
     } else if (head.state == ItemState::kOpen) {
       if (head.kind != ItemKind::kDeferred) return;
-      const BorrowedArgv argv = head.request.arguments();
+      const BorrowedArgv argv = head.arguments();
       SetAnswer(session, queue.head(),
                 {run_deferred_(session, head.request.With(argv), *head.row)});
     }

@@ -30,6 +30,8 @@ inline constexpr Nanos kQuantumNs = 250'000;
 // such clients, a longer one saves system calls.
 inline constexpr Nanos kShortTurnNs = 100'000;
 inline constexpr Nanos kLongTurnNs = 3'000'000;
+// The readers of another node wait for this one's turn too, but they may be greedy themselves.
+inline constexpr Nanos kConfirmingTurnNs = 500'000;
 // Many light clients make a turn long, so the others get this much more for each of them.
 inline constexpr Nanos kVisitNs = 10'000;
 // A light client that pauses for less than this keeps the turns short.

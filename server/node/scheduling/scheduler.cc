@@ -2,22 +2,24 @@
 #include "server/node/scheduling/scheduler.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "raft/limits.h"
 
 namespace kvorum::server {
 
-void Scheduler::BeginTurn() {
+void Scheduler::BeginTurn(bool confirms) {
   now_ = facts_.Time();
   const bool has_light = now_ - light_seen_at_ < kLightLastsUs;
-  turn_left_ = has_light ? kShortTurnNs : kLongTurnNs;
+  turn_left_ = has_light ? kShortTurnNs : confirms ? kConfirmingTurnNs : kLongTurnNs;
   free_left_ = kFreePerTurnNs;
+  may_yield_ = !std::exchange(yields_, false) || QueueOf(Resource::kTurn).empty();
   window_.SetWide(!has_light);
 }
 
 // A node that has stopped leading must route its waiting writes elsewhere.
 bool Scheduler::IsFree(Resource resource) const {
-  if (resource == Resource::kTurn) return turn_left_ > 0;
+  if (resource == Resource::kTurn) return turn_left_ > 0 && !yields_;
   const std::optional<size_t> uncommitted = facts_.UncommittedBytes();
   if (!uncommitted) return true;
   if (*uncommitted >= 2 * raft::kMaxInflightBytes) return false;

@@ -39,7 +39,11 @@ class Scheduler {
   explicit Scheduler(const SchedulerFacts& facts) : facts_(facts) {}
 
   // ---- visits -----------------------------------------------------------------------------------
-  void BeginTurn();
+  // `confirms`: this node confirms the reads of another one.
+  void BeginTurn(bool confirms = false);
+  // Others wait for this turn's end, so it admits only cheap requests. That has no effect if the
+  // turn before has left clients waiting for the same reason.
+  void Yield() { yields_ = may_yield_; }
   void BeginVisit(Account& account) {
     EndVisit();
     visited_ = &account;
@@ -132,6 +136,8 @@ class Scheduler {
   Nanos turn_left_ = 0;
   Nanos free_left_ = 0;
   Nanos light_at_start_ = 0;  // of this visit
+  bool yields_ = false;
+  bool may_yield_ = true;
   WriteWindow window_;
   std::array<FairQueue, 2> queues_{FairQueue(Resource::kTurn, facts_),
                                    FairQueue(Resource::kLog, facts_)};

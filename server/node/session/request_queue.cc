@@ -21,7 +21,8 @@ QueuePlace RequestQueue::Push(Kind kind, const Request& request, const store::Co
   Item& item = items_.emplace_back(kind, row, request);
   item.bytes = bytes;
   if (!item.IsSent() && kind != Kind::kImmediate) {
-    item.request.argv = std::vector<std::string>(request.argv.begin(), request.argv.end());
+    if (!item.short_arguments.Keep(request.argv))
+      item.request.argv.assign(request.argv.begin(), request.argv.end());
     item.bytes += request.bytes();
   }
   run_.bytes += item.bytes;
@@ -123,6 +124,7 @@ std::vector<OwnedRequest> RequestQueue::TakeAll() {
     Item& item = items_[i];
     OwnedRequest& request = requests.emplace_back(std::move(item.request));
     request.tried |= item.kind == Kind::kTentative;
+    for (const std::string_view word : item.short_arguments.View()) request.argv.emplace_back(word);
     if (item.state != State::kAnswered) continue;
     request.argv.clear();
     request.reply = std::move(item.answer.bytes);

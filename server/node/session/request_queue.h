@@ -18,6 +18,7 @@
 #include "server/node/context/peer_message.h"
 #include "server/node/scheduling/cost_model.h"
 #include "server/node/session/request.h"
+#include "server/node/session/short_arguments.h"
 #include "store/command/sliced_read.h"
 
 namespace kvorum::server {
@@ -78,10 +79,14 @@ class RequestQueue {
     State state = State::kOpen;
     const store::CommandRow* row;
     OwnedRequest request;
+    ShortArguments short_arguments;  // in place of request.argv, if they fit
     uint64_t ticket = 0;  // of a read: see replica::ReadLater; 0: its read index is applied
     size_t bytes = 0;     // held for it, here or elsewhere
     Answer answer;
 
+    [[nodiscard]] BorrowedArgv arguments() const {
+      return short_arguments.empty() ? request.arguments() : short_arguments.View();
+    }
     [[nodiscard]] bool IsSent() const { return kind == Kind::kWrite || kind == Kind::kRemoteRead; }
     [[nodiscard]] bool IsUnansweredRead() const {
       return (kind == Kind::kRead || kind == Kind::kTentative) && state != State::kAnswered;
