@@ -182,7 +182,7 @@ struct Config {
   uint32_t lease_most_ms = 200;  // a slow network lengthens the lease up to this; 0: it is fixed
   uint32_t clock_drift_percent = 50;
   uint32_t leader_priority = 100;
-  bool lease_reads = true;  // read-mode lease|quorum
+  bool lease_reads = false;  // read-mode lease|quorum
   uint32_t election_park_timeout_ms = 5'000;
   uint32_t indoubt_timeout_ms = 5'000;
   uint32_t min_replicas = 0;  // min-replicas-to-write

@@ -16,6 +16,8 @@
 
 namespace kvorum::server {
 
+inline constexpr uint64_t kMaxMillis = 600'000;
+
 inline std::optional<uint64_t> ParseNumber(std::string_view text) {
   uint64_t value = 0;
   const char* end = text.data() + text.size();

@@ -29,7 +29,6 @@ constexpr uint64_t kMiB = uint64_t{1} << 20;
 constexpr uint64_t kGiB = uint64_t{1} << 30;
 constexpr uint64_t kMaxBytes = std::numeric_limits<int64_t>::max();
 constexpr uint64_t kMaxSeconds = 30ULL * 24 * 3600;
-constexpr uint64_t kMaxMillis = 600'000;
 constexpr uint64_t kMaxEntries = 1'000'000'000;
 
 // ---- directives with a grammar of their own -----------------------------------------------------
@@ -126,16 +125,6 @@ std::string SetLogLevel(Config& config, Words words) {
   }
   return "argument(s) must be one of the following: debug, verbose, notice, warning";
 }
-
-std::string SetReadMode(Config& config, Words words) {
-  const bool lease = resp::EqualsIgnoreCase(words[0], "lease");
-  if (!lease && !resp::EqualsIgnoreCase(words[0], "quorum")) {
-    return "argument(s) must be one of the following: lease, quorum";
-  }
-  config.lease_reads = lease;
-  return {};
-}
-std::string GetReadMode(const Config& config) { return config.lease_reads ? "lease" : "quorum"; }
 
 constexpr std::string_view kProxyRoles[] = {"any", "leader", "standalone"};
 
@@ -547,70 +536,6 @@ constexpr Directive kMigration[] = {
      .secret = true},
 };
 
-constexpr Directive kRaft[] = {
-    {.name = "min-replicas-to-write",
-     .doc = "While this node leads and reaches fewer followers than this, writes get NOREPLICAS. "
-            "They always need a majority of the voters, too.",
-     .set = SetNumber<&C::min_replicas, 0, INT32_MAX>,
-     .get = GetNumber<&C::min_replicas>,
-     .runtime = true,
-     .old_name = "min-slaves-to-write"},
-    {.name = "min-replicas-max-lag",
-     .doc = "Seconds of silence after which a follower no longer counts for min-replicas-to-write. "
-            "0: that directive is off.",
-     .set = SetNumber<&C::min_replicas_lag_s, 0, INT32_MAX>,
-     .get = GetNumber<&C::min_replicas_lag_s>,
-     .runtime = true,
-     .old_name = "min-slaves-max-lag"},
-    Number<&C::election_timeout_ms, 10, kMaxMillis>(
-        "election-timeout",
-        "Milliseconds without a heartbeat before an election starts; a node may wait up to twice "
-        "as long. The timeout grows on slow networks and disks."),
-    Number<&C::election_timeout_max_ms, 0, kMaxMillis>(
-        "election-timeout-max",
-        "Upper limit, in milliseconds, to which election-timeout grows. 0: ten times "
-        "election-timeout."),
-    Number<&C::heartbeat_interval_ms, 1, kMaxMillis>(
-        "heartbeat-interval", "Milliseconds between the leader's heartbeats."),
-    Number<&C::long_command_limit_ms, 0, kMaxMillis>(
-        "long-command-limit",
-        "Milliseconds that one command may block a node before the other nodes consider it failed. "
-        "0: "
-        "off."),
-    Number<&C::lease_duration_ms, 1, kMaxMillis>(
-        "lease-duration",
-        "Milliseconds for which the leader may serve reads on its own after a majority has "
-        "answered it. If it is not set, the lease grows to two round trips, up to 200 ms."),
-    Number<&C::clock_drift_percent, 1, 1000>(
-        "clock-drift-percent",
-        "How much faster, in percent, one node's clock may run than another's. Lease reads are "
-        "linearizable only within this bound."),
-    Number<&C::leader_priority, 0, 255>(
-        "leader-priority",
-        "0 to 255. The leader transfers leadership to an up-to-date voter with a higher priority.",
-        kRuntime),
-    {"read-mode",
-     "How reads are made linearizable. lease: the leader serves reads on its own for "
-     "lease-duration after a majority has answered it. quorum: it confirms its leadership with a "
-     "majority for each read.",
-     SetReadMode, GetReadMode, kRuntime},
-    Number<&C::election_park_timeout_ms, 0, kMaxMillis>(
-        "election-park-timeout",
-        "Milliseconds that commands wait for a leader before they fail with CLUSTERDOWN. A node "
-        "that has no leader for this long also disconnects its clients.",
-        kRuntime),
-    Number<&C::indoubt_timeout_ms, 100, kMaxMillis>(
-        "indoubt-timeout",
-        "If a node cannot find out within this many milliseconds whether a write was committed, it "
-        "replies INDOUBT.",
-        kRuntime),
-    Number<&C::feature_level_max, 0, UINT16_MAX>(
-        "feature-level-max",
-        "Highest feature level that the cluster may activate. Set it during an upgrade, so that "
-        "you can still return to the older release. 0: no limit.",
-        kRuntime),
-};
-
 constexpr Directive kStorage[] = {
     Bytes<&C::wal_segment_bytes, kMiB, kGiB>("wal-segment-size", "Size of one WAL file in bytes."),
     {"wal-direct-io",
@@ -722,7 +647,7 @@ std::span<const Directive> Directives() {
     add("Client buffers", kClientBuffers);
     add("Client routing and Sentinel", kRouting);
     add("Migration from Redis", kMigration);
-    add("Elections, failover and reads", kRaft);
+    add("Elections, failover and reads", RaftDirectives());
     add("Storage", kStorage);
     add("Logging and diagnostics", kDiagnostics);
     add("Audit log", AuditDirectives());
@@ -766,29 +691,13 @@ void FitBulkIntoQueryBuffer(Config& config) {
 }
 
 std::string FaultOf(const Config& config) {
-  const auto text = [](uint64_t number) { return std::to_string(number); };
-  if (config.election_timeout_ms <= 2 * uint64_t{config.heartbeat_interval_ms}) {
-    return "election-timeout (" + text(config.election_timeout_ms) +
-           " ms) must be more than twice heartbeat-interval (" +
-           text(config.heartbeat_interval_ms) + " ms)";
-  }
-  if (ElectionTimeoutMostMs(config) < config.election_timeout_ms) {
-    return "election-timeout-max must not be below election-timeout";
-  }
-  // A member's promise for a lease must end long before an election is due.
-  const uint64_t promise_ms =
-      uint64_t{config.lease_duration_ms} * (100 + config.clock_drift_percent) / 100;
-  if (2 * promise_ms >= config.election_timeout_ms) {
-    return "lease-duration stretched by clock-drift-percent (" + text(promise_ms) +
-           " ms) must be less than half of election-timeout (" + text(config.election_timeout_ms) +
-           " ms)";
-  }
-  // If these limits were nearly equal, one would always be reached with the other.
+  if (std::string fault = RaftFaultOf(config); !fault.empty()) return fault;
   if (!config.archive_dir.empty() &&
       std::filesystem::absolute(config.archive_dir + "/").lexically_normal() ==
           std::filesystem::absolute(config.dir + "/").lexically_normal()) {
     return "archive-dir must be another folder than dir";
   }
+  // If these limits were nearly equal, one would always be reached with the other.
   if (config.output_soft_limit > config.output_hard_limit) {
     return "output-soft-limit must not exceed output-hard-limit";
   }

@@ -52,6 +52,9 @@ struct Directive {
 };
 
 std::span<const Directive> Directives();
+// Those about elections and reads, and an error in them as a whole or "" (raft_directives.cc).
+std::vector<Directive> RaftDirectives();
+std::string RaftFaultOf(const Config& config);
 // Those about encryption, and an error in them as a whole or "" (tls_directives.cc).
 std::vector<Directive> TlsDirectives();
 std::string TlsFaultOf(const Config& config);

@@ -347,7 +347,7 @@ TEST_F(Elections, Scenario21_LeadershipIsHandedOnUnderLoadAndToASilentNode) {
 }
 
 TEST_F(Elections, Scenario22_LeadershipIsHandedOnByCommandWithReadsByLease) {
-  Start(3);
+  Start(3, {"--read-mode", "lease"});
   BeginLoad(12, 1);
   for (int round = 0; round < 10; ++round) {
     Progress(10);

@@ -80,8 +80,9 @@ class Tasks(unittest.TestCase):
 
     def test_a_cache_evicts_also_after_a_restart(self) -> None:
         site = self.bootstrap()
-        configure, watch = recipe("develop/cache.md", "Run a cache")
+        configure, use_leases, watch = recipe("develop/cache.md", "Run a cache")
         self.assertEqual(site.run(configure.replace("1gb", "2mb")), "OK\n")
+        self.assertEqual(site.run(use_leases).count("OK"), 3)
         site.kill(1, 2, 3)
         site.start(1, 2, 3)
         site.shards("id")

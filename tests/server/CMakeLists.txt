@@ -24,6 +24,7 @@ kvorum_test(server_test
     full_disk_test.cc
     service_dir_test.cc waiter_order_test.cc follower_clients_test.cc audit_log_test.cc
     save_test.cc scheduling_test.cc socket_budget_test.cc tls_session_test.cc
+    waiting_reads_test.cc
   LINK kvorum_node_fixture kvorum_tool
   PRECOMPILED <tests/server/node_fixture.h>)
 kvorum_test(rebalance_plan_test SOURCES cluster_job_test.cc rebalance_plan_test.cc LINK kvorum_tool

@@ -70,8 +70,6 @@ TEST_F(Carried, WhatWasRefusedIsNotExecutedBehindWhatFollowedIt) {
 }
 
 TEST_F(Carried, WhatTheLeaderHasTakenOnIsExecutedThoughTheLinkIsLost) {
-  // With quorum reads, the leader does not execute at once.
-  leader().config().lease_reads = false;
   TestClient& client = Pipeline("SET k 1\r\n");
   leader().Input([this] { leader().node().OnLinkReset(NodeId(follower_)); });
   leader().Turn();

@@ -222,11 +222,8 @@ TEST_F(Group, SettingsBelongToAllNodes) {
 // not be answered before them.
 TEST_F(Group, ReadsKeepTheirOrderWhenTheClientIsSlow) {
   constexpr int kReads = 400;
-  for (const uint64_t node : {leader_, follower_}) {
-    TestNode& server = group_.at(node);
-    server.config().output_soft_limit = 64 << 10;
-    server.node().member().SetLeaseReads(false);
-  }
+  for (const uint64_t node : {leader_, follower_})
+    group_.at(node).config().output_soft_limit = 64 << 10;
   std::string expected;
   for (int i = 0; i < kReads; ++i) {
     const std::string value = std::to_string(i) + std::string(10'000, 'v');

@@ -60,7 +60,7 @@ TEST_F(LocalCommands, InfoHasWhatClientsParse) {
       {"db0", "keys=1,expires=0,avg_ttl=0,subexpiry=0"},
       {"kvorum_role", "leader"},
       {"kvorum_node_id", "1"},
-      {"kvorum_read_mode", "lease"},
+      {"kvorum_read_mode", "quorum"},
       {"kvorum_term", "1"},
       {"kvorum_leader", "1"},
       {"kvorum_commit_index", "3"},

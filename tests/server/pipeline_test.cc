@@ -28,13 +28,6 @@ TEST_F(Pipeline, WritesReadsAndLocalCommandsKeepTheirOrder) {
       "-ERR wrong number of arguments for 'set' command\r\n$1\r\n2\r\n");
 }
 
-TEST_F(Pipeline, ReadsByQuorumKeepTheirOrderToo) {
-  node_.node().config().lease_reads = false;
-  node_.node().node().member().SetLeaseReads(false);
-  EXPECT_EQ(Send("GET k\r\nPING\r\nGET k\r\nSET k 1\r\nGET k\r\nPING\r\nGET k\r\n"),
-            "$-1\r\n+PONG\r\n$-1\r\n+OK\r\n$1\r\n1\r\n+PONG\r\n$1\r\n1\r\n");
-}
-
 TEST_F(Pipeline, TheProtocolChangesWithHello) {
   const std::string reply = Send("GET no\r\nHELLO 3\r\nGET no\r\nSET k 1\r\nHELLO 2\r\nGET no\r\n");
   EXPECT_TRUE(reply.starts_with("$-1\r\n%7\r\n")) << reply;
@@ -111,15 +104,6 @@ TEST_F(Pipeline, WaitHoldsBackWhatFollows) {
   EXPECT_EQ(Send(""), "");
   node_.group().Advance(2'000);
   EXPECT_EQ(Send(""), ":0\r\n+PONG\r\n");
-}
-
-// A quorum read has its own queue. It must still not be answered before WAIT.
-TEST_F(Pipeline, WaitHoldsBackReadsByQuorum) {
-  node_.node().config().lease_reads = false;
-  node_.node().node().member().SetLeaseReads(false);
-  EXPECT_EQ(Send("WAIT 1 100\r\nGET k\r\nSET k 1\r\nGET k\r\n"), "");
-  node_.group().Advance(102'000);
-  EXPECT_EQ(Send(""), ":0\r\n$-1\r\n+OK\r\n$1\r\n1\r\n");
 }
 
 TEST_F(Pipeline, WaitKeepsQuietWhenReplyIsOff) {

@@ -158,7 +158,6 @@ TEST_F(Time, AListingWaitsOnlyOnceWhileKeysGoOnExpiring) {
 }
 
 TEST_F(Time, ReadsThatAskAMajorityMeetOverdueKeysToo) {
-  group_.at(leader_).node().member().SetLeaseReads(false);
   Ask(leader_, "SET first v PX 100\r\nSET second v PX 120");
   group_.Advance(125'000);
   EXPECT_EQ(Ask(leader_, "GET second\r\nPING\r\nGET second"), "$-1\r\n+PONG\r\n$-1\r\n");

@@ -47,10 +47,8 @@ TEST(Turn, EndsWhenManyBytesWereWritten) {
 }
 
 // One pipeline with a hundred KEYS over 300,000 keys once blocked all clients for five seconds.
-class SlowPipeline : public ::testing::TestWithParam<bool> {};
-
-TEST_P(SlowPipeline, DoesNotKeepTheOthersWaiting) {
-  OneNode node([](Config& config) { config.lease_reads = GetParam(); });
+TEST(SlowPipeline, DoesNotKeepTheOthersWaiting) {
+  OneNode node;
   TestClient& slow = node.Connect();
   TestClient& quick = node.Connect();
   node.node().SetCommandUs(50'000);
@@ -63,8 +61,6 @@ TEST_P(SlowPipeline, DoesNotKeepTheOthersWaiting) {
   node.group().Settle();
   EXPECT_EQ(slow.received, Times(100, "*0\r\n"));
 }
-
-INSTANTIATE_TEST_SUITE_P(ByQuorumOrLease, SlowPipeline, ::testing::Bool());
 
 // Each reading of the clock adds the command time, so every command that is timed seems slow.
 TEST(Turn, AFastCommandIsTimedIfItIsLargeOrTheSlowLogAsksForIt) {

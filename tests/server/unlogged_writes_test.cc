@@ -109,7 +109,6 @@ TEST_P(UnloggedWrites, ALaterWriteTakesThemIntoItsEntry) {
 TEST_P(UnloggedWrites, NothingRunsBehindOneThatIsDroppedWithItsClient) {
   const Client subscriber = At(here);
   subscriber("SUBSCRIBE c");
-  client.node.node().member().SetLeaseReads(false);
   client.node.Push(client.socket, "RPOP q\nPUBLISH c m\n");
   client.node.Turn();
   client.node.Disconnect(client.socket);

@@ -512,8 +512,7 @@ groups:
           runbook_url: docs/troubleshooting.md#maintenance-alerts
           summary: "The wall clock and the boot clock of {{ $labels.instance }} disagreed"
           description: >-
-            A virtual machine was paused or a clock was stepped. Reads used a quorum instead of the lease. No
-            action is needed.
+            A virtual machine was paused or a clock was stepped. No action is needed.
 
       - alert: KvorumCertificateExpired
         expr: max without (problem) (kvorum_problem{problem="certificate_expired"}) == 1
