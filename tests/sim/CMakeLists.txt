@@ -42,6 +42,7 @@ if(KVORUM_SCENARIOS)
       scenarios_replication.cc scenarios_shards.cc scenarios_slow.cc scenarios_snapshots.cc
       scenarios_storage.cc scenarios_time.cc scenarios_timeouts.cc scenarios_upgrades.cc
       scenarios_users.cc scenarios_waiting.cc scenarios_work.cc scenarios_memory.cc
+      scenarios_confirmations.cc
     LINK kvorum_simulator)
   kvorum_compile_quickly(kvorum_scenarios)
   kvorum_program(kvorum-sim COLD SOURCES sim_main.cc LINK kvorum_scenarios)

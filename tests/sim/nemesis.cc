@@ -39,6 +39,7 @@ void Nemesis::Do(const Fault& fault) {
     case FaultKind::kMuteLeader:
     case FaultKind::kResetLeader:
     case FaultKind::kTransfer:
+    case FaultKind::kFreeze:
       if (leader == NodeId()) return;
       now.node = leader;
       break;
@@ -114,6 +115,15 @@ void Nemesis::Processes(const Fault& fault) {
       return;
     case FaultKind::kMachinePause:
       return node.PauseMachine(fault.length);
+    case FaultKind::kFreeze:
+      // Its clients' packets may arrive before those of the other nodes.
+      CutFor(AllLinksOf(world_.Ids(), fault.node), fault.length + rng.Between(0, 20'000));
+      return node.Freeze(fault.length);
+    case FaultKind::kClockRate: {
+      const int64_t factor = rng.Between(2, rng.OneIn(1, 4) ? 100 : 5);
+      node.SetClockRate(rng.OneIn(1, 2) ? 1'000'000 * factor : 1'000'000 / factor);
+      return Later(fault.length, [&node] { node.RestoreClockRate(); });
+    }
     case FaultKind::kWallClock:
       return node.JumpWallClock(rng.Between(-3'600'000, 3'600'000));
     case FaultKind::kTransfer:

@@ -13,7 +13,7 @@ struct KindInfo {
   Micros mean;  // between two of a kind, in runs that have this kind
   Micros shortest;
   Micros longest;
-  int one_in;  // one run in so many has this kind
+  int one_in;  // one run in so many has this kind; 0: only Plan::BreakClocks adds it
 };
 
 // In the order of FaultKind.
@@ -54,6 +54,8 @@ constexpr KindInfo kKinds[] = {
     {"rot", 3'500'000, 10'000, 1'000'000, 6},
     {"transfer", 1'500'000, 0, 0, 4},
     {"snapshot", 1'500'000, 0, 0, 4},
+    {"freeze", 700'000, 100'000, 900'000, 0},
+    {"clock-rate", 700'000, 20'000, 1'500'000, 0},
     {"add-node", 2'000'000, 0, 0, 6},
     {"remove-node", 2'500'000, 0, 0, 6},
     {"replace-node", 2'500'000, 0, 0, 8},
@@ -105,7 +107,37 @@ void MeasureLeases(Rng& rng, Plan& plan) {
   plan.distance_us = rng.Between(1'000, 15'000);
 }
 
+void AddFaults(const Plan& plan, FaultKind kind, Rng& rng, std::vector<Fault>& faults) {
+  const KindInfo& info = InfoOf(kind);
+  const auto nodes = static_cast<uint64_t>(plan.nodes);
+  const Micros mean = rng.Between(info.mean / 2, info.mean * 2);
+  for (Micros at = rng.Between(0, 2 * mean); at < plan.chaos_us;
+       at += rng.Between(mean / 4, 2 * mean)) {
+    Fault fault{.at = at, .kind = kind};
+    fault.node = NodeId(1 + rng.Below(nodes));
+    fault.peer =
+        NodeId(1 + (fault.node.value() + rng.Below(std::max<uint64_t>(nodes - 1, 1))) % nodes);
+    // Short faults matter as much as long ones.
+    const Micros longest = rng.OneIn(1, 2) ? info.longest : info.shortest + info.longest / 20;
+    fault.length = rng.Between(info.shortest, std::max(info.shortest, longest));
+    fault.dice = rng.Next();
+    faults.push_back(fault);
+  }
+}
+
+void SortByTime(std::vector<Fault>& faults) {
+  std::ranges::sort(faults, {}, [](const Fault& fault) { return std::pair(fault.at, fault.kind); });
+}
+
 }  // namespace
+
+void Plan::BreakClocks() {
+  Rng rng(seed ^ 0x636c6f636b);
+  clocks_fail = true;
+  for (const FaultKind kind : {FaultKind::kFreeze, FaultKind::kClockRate})
+    AddFaults(*this, kind, rng, faults);
+  SortByTime(faults);
+}
 
 Plan Plan::Calm(uint64_t seed, int nodes) {
   Plan plan;
@@ -135,7 +167,7 @@ Plan Plan::Swarm(uint64_t seed) {
   plan.turn_most_us = rng.Between(5, 300);
   plan.long_turns_per_mille = rng.OneIn(1, 3) ? static_cast<int>(rng.Between(1, 20)) : 0;
   plan.long_turn_most_us = rng.Between(2'000, 60'000);
-  plan.lease_reads = !rng.OneIn(1, 4);
+  plan.lease_reads = rng.OneIn(1, 3);
   plan.lease_ms = static_cast<uint32_t>(rng.OneIn(1, 3) ? rng.Between(2, 60) : 10);
   plan.segment_bytes = static_cast<uint64_t>(rng.Between(8, 64)) << 10;
   plan.snapshot_log_bytes = static_cast<uint64_t>(rng.Between(2, 64)) << 10;
@@ -161,6 +193,7 @@ Plan Plan::Swarm(uint64_t seed) {
   if (rng.OneIn(1, 2)) MeasureLeases(rng, plan);
   if (!rng.OneIn(1, 4)) plan.log_memory_bytes = rng.Below(2'000);
   plan.log_follows_data = rng.OneIn(1, 2);
+  if (!plan.lease_reads && rng.OneIn(1, 2)) plan.BreakClocks();
   return plan;
 }
 
@@ -181,6 +214,7 @@ Plan Plan::Growing(uint64_t seed) {
   while (rng.OneIn(1, 2)) plan.divisions.push_back(rng.Between(plan.chaos_us / 4, plan.chaos_us));
   plan.loses_a_disk = plan.nodes >= 3 && rng.OneIn(1, 4);
   plan.faults = MakeSchedule(plan);
+  if (plan.clocks_fail) plan.BreakClocks();
   return plan;
 }
 
@@ -196,24 +230,11 @@ Plan Plan::Migrating(uint64_t seed) {
 
 std::vector<Fault> MakeSchedule(const Plan& plan) {
   Rng rng(plan.seed ^ 0x6e656d);
-  const auto nodes = static_cast<uint64_t>(plan.nodes);
   std::vector<Fault> faults;
   for (size_t k = 0; k < kFaultKinds; ++k) {
     const KindInfo& info = kKinds[k];
-    if (!rng.OneIn(1, static_cast<uint64_t>(info.one_in))) continue;
-    const Micros mean = rng.Between(info.mean / 2, info.mean * 2);
-    for (Micros at = rng.Between(0, 2 * mean); at < plan.chaos_us;
-         at += rng.Between(mean / 4, 2 * mean)) {
-      Fault fault{.at = at, .kind = static_cast<FaultKind>(k)};
-      fault.node = NodeId(1 + rng.Below(nodes));
-      fault.peer =
-          NodeId(1 + (fault.node.value() + rng.Below(std::max<uint64_t>(nodes - 1, 1))) % nodes);
-      // Short faults matter as much as long ones.
-      const Micros longest = rng.OneIn(1, 2) ? info.longest : info.shortest + info.longest / 20;
-      fault.length = rng.Between(info.shortest, std::max(info.shortest, longest));
-      fault.dice = rng.Next();
-      faults.push_back(fault);
-    }
+    if (info.one_in != 0 && rng.OneIn(1, static_cast<uint64_t>(info.one_in)))
+      AddFaults(plan, static_cast<FaultKind>(k), rng, faults);
   }
   for (Micros at = 200'000; plan.duel && at < plan.chaos_us; at += rng.Between(60'000, 250'000)) {
     faults.push_back({.at = at,
@@ -227,9 +248,7 @@ std::vector<Fault> MakeSchedule(const Plan& plan) {
   if (std::any_of(faults.begin(), faults.end(), churns)) {
     std::erase_if(faults, [](const Fault& fault) { return fault.kind == FaultKind::kRot; });
   }
-  std::sort(faults.begin(), faults.end(), [](const Fault& a, const Fault& b) {
-    return a.at != b.at ? a.at < b.at : a.kind < b.kind;
-  });
+  SortByTime(faults);
   return faults;
 }
 

@@ -56,6 +56,8 @@ enum class FaultKind : uint8_t {
   kRot,          // a byte of one node's disk changes while it is down
   kTransfer,     // leadership is handed on
   kSnapshot,     // a snapshot is requested
+  kFreeze,       // the leader's machine is stopped with all its clocks, and gets no packets
+  kClockRate,    // one node's clocks run up to a hundred times too fast or too slowly
   kAddNode,      // a new machine joins
   kRemoveNode,   // a member is removed; its process lives on
   kReplaceNode,  // a process dies for good, is removed, and a new machine joins
@@ -127,7 +129,7 @@ struct Plan {
   Micros long_turn_most_us = 30'000;  // which lasts so long at most
 
   // settings
-  bool lease_reads = true;
+  bool lease_reads = false;
   uint32_t lease_ms = 10;
   uint32_t lease_most_ms = 0;  // the lease grows with the round trip up to this
   uint32_t election_ms = 150;
@@ -144,7 +146,8 @@ struct Plan {
   bool wishes = false;            // nodes have different priorities
   uint32_t drift_percent = 50;    // the drift bound in the nodes' configuration
   bool equal_timeouts = false;    // every node draws the same random numbers
-  int skew_percent = 10;  // how much clocks differ from true time, either way; within the bound
+  int skew_percent = 10;     // how much clocks differ from true time, either way; within the bound
+  bool clocks_fail = false;  // faults break that bound, so only the clients' history judges reads
 
   Micros chaos_us = 6'000'000;    // the time with faults
   Micros majority_us = 300'000;   // how long a healed majority serves alone
@@ -155,6 +158,9 @@ struct Plan {
   // With divisions: one disk rots or is lost, so groups keep three voters.
   bool loses_a_disk = false;
   bool trace = false;
+
+  // Adds the faults that no lease survives.
+  void BreakClocks();
 
   // A plan with random properties.
   static Plan Swarm(uint64_t seed);

@@ -8,13 +8,13 @@ namespace kvorum::sim {
 std::vector<Scenario> AllScenarios() {
   std::vector<Scenario> all;
   for (const std::span<const Scenario> group :
-       {GroupScenarios(),      ElectionScenarios(),  ReplicationScenarios(), SnapshotScenarios(),
-        StorageScenarios(),    ClientScenarios(),    LeaseScenarios(),       DistanceScenarios(),
-        MembershipScenarios(), ReadScenarios(),      UpgradeScenarios(),     TimeScenarios(),
-        WaitingScenarios(),    WorkScenarios(),      UserScenarios(),        ReplicaScenarios(),
-        PipelineScenarios(),   TimeoutScenarios(),   ShardScenarios(),       LogScenarios(),
-        SlowScenarios(),       MigrationScenarios(), MemoryScenarios(),      CaptureScenarios(),
-        SubscriberScenarios(), SearchScenarios()}) {
+       {GroupScenarios(),    ElectionScenarios(),   ReplicationScenarios(), SnapshotScenarios(),
+        StorageScenarios(),  ClientScenarios(),     LeaseScenarios(),       ConfirmationScenarios(),
+        DistanceScenarios(), MembershipScenarios(), ReadScenarios(),        UpgradeScenarios(),
+        TimeScenarios(),     WaitingScenarios(),    WorkScenarios(),        UserScenarios(),
+        ReplicaScenarios(),  PipelineScenarios(),   TimeoutScenarios(),     ShardScenarios(),
+        LogScenarios(),      SlowScenarios(),       MigrationScenarios(),   MemoryScenarios(),
+        CaptureScenarios(),  SubscriberScenarios(), SearchScenarios()}) {
     all.insert(all.end(), group.begin(), group.end());
   }
   std::sort(all.begin(), all.end(),

@@ -27,6 +27,7 @@ std::span<const Scenario> CaptureScenarios();
 std::span<const Scenario> SearchScenarios();
 std::span<const Scenario> GroupScenarios();
 std::span<const Scenario> LeaseScenarios();
+std::span<const Scenario> ConfirmationScenarios();
 std::span<const Scenario> LogScenarios();
 std::span<const Scenario> DistanceScenarios();
 std::span<const Scenario> MembershipScenarios();

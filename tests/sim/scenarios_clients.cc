@@ -44,6 +44,7 @@ void ReadOfAnOverdueKey(Lab& lab) {  // 87
 
 void DriftingClocks(Lab& lab) {  // 85
   lab.plan.skew_percent = 20;
+  lab.plan.lease_reads = true;
   lab.plan.lease_ms = 60;
   lab.plan.think_most_us = 1'000;
   lab.plan.delay_most_us = 500;

@@ -34,6 +34,7 @@ Micros TimeOfRead(Lab& lab, NodeId at) {
 }
 
 void ReadsOverADistance(Lab& lab) {
+  lab.plan.lease_reads = true;
   lab.plan.skew_percent = 10;
   const NodeId leader = BeginFarApart(lab, lab.rng.OneIn(1, 2) ? 3 : 5);
   lab.Expect(TimeOfRead(lab, leader) < kRoundTripUs / 4, "a busy leader reads locally");
@@ -42,8 +43,20 @@ void ReadsOverADistance(Lab& lab) {
              "a follower needs one round trip");
 }
 
+void QuorumReadsOverADistance(Lab& lab) {
+  const bool has_three = lab.rng.OneIn(1, 2);
+  const NodeId leader = BeginFarApart(lab, has_three ? 3 : 5);
+  const auto round_trips = [&](NodeId at) {
+    return (TimeOfRead(lab, at) + kRoundTripUs / 2) / kRoundTripUs;
+  };
+  lab.Expect(round_trips(leader) == 1, "the leader needs one round trip");
+  lab.Expect(round_trips(lab.Others(leader)[0]) == (has_three ? 1 : 2),
+             "a follower needs one round trip with three voters, and two with five");
+}
+
 // The watcher fails the run if the node votes while the leader's lease lasts.
 void RestartForgetsALongPromise(Lab& lab) {
+  lab.plan.lease_reads = true;
   lab.plan.drift_percent = 0;
   const NodeId leader = BeginFarApart(lab);
   const NodeId other = lab.Others(leader)[0];
@@ -72,7 +85,8 @@ void FailoverInFewRoundTrips(Lab& lab) {
 }
 
 constexpr Scenario kScenarios[] = {
-    {210, "reads over a distance", ReadsOverADistance},
+    {210, "lease reads over a distance", ReadsOverADistance},
+    {210, "quorum reads over a distance", QuorumReadsOverADistance},
     {211, "a restart forgets a long promise", RestartForgetsALongPromise},
     {212, "failover over a distance", FailoverInFewRoundTrips},
 };

@@ -115,7 +115,6 @@ void StoppedLeader(Lab& lab) {  // 5
 }
 
 void OldReadRounds(Lab& lab) {  // 6
-  lab.plan.lease_reads = false;
   lab.plan.think_most_us = 5'000;
   lab.Begin();
   lab.Load(4);
@@ -363,6 +362,7 @@ void TransfersThatFail(Lab& lab) {  // 21
 }
 
 void TransferWithLease(Lab& lab) {  // 22
+  lab.plan.lease_reads = true;
   const NodeId leader = lab.Begin();
   lab.Load(3);
   lab.Run(50'000);

@@ -16,6 +16,7 @@ using server::PortKind;
 // The longest lease that the shortest election timeout allows, and the shortest promise. If a lease
 // still lasts when another node leads, a wrong read is then more likely to be seen.
 void LongLeases(Lab& lab) {
+  lab.plan.lease_reads = true;
   lab.plan.lease_ms = 60;
   lab.plan.drift_percent = 0;
 }
@@ -237,6 +238,7 @@ void ReadBehindATransfer(Lab& lab) {  // 105
 }
 
 void EveryLeaseLapses(Lab& lab) {  // 106
+  lab.plan.lease_reads = true;
   const NodeId leader = lab.Begin();
   Readers(lab, 4);
   lab.Run(50'000);

@@ -90,7 +90,6 @@ void HeartbeatOfAnOlderTerm(Lab& lab) {  // 6
 // A leader was deposed and does not know it yet. Answers to an old round are still under way when a
 // new read comes. They confirm only earlier reads.
 void ReadBehindAnOldRound(Lab& lab) {  // 6
-  lab.plan.lease_reads = false;
   lab.plan.lease_ms = 2;
   lab.plan.delay_most_us = 200;
   lab.plan.sync_most_us = 200;

@@ -101,9 +101,14 @@ SimNode::~SimNode() = default;
 
 // ---- clocks -----------------------------------------------------------------------------------
 
+Micros SimNode::ClocksHaveRun() const {
+  const Micros true_us = world_.events().now();
+  return run_offset_ + true_us / 1000 * rate_millionths_ / 1000 + true_us % 1000;
+}
+
 Now SimNode::Clocks() {
   const Micros true_us = world_.events().now();
-  const Micros run = true_us / 1000 * rate_millionths_ / 1000 + true_us % 1000;
+  const Micros run = ClocksHaveRun();
   // Like a real one, the boot clock never goes back.
   const Micros boot = std::max(boot_offset_ + run, process_->last_boot);
   if (process_->last_boot != 0 && boot - process_->last_boot >= kLongPauseUs) woke_at_ = true_us;
@@ -112,7 +117,15 @@ Now SimNode::Clocks() {
 }
 
 Micros SimNode::TrueTimeOf(Micros boot) const {
-  return (boot - boot_offset_) * 1000 / rate_millionths_ * 1000 + 1'000;
+  return (boot - boot_offset_ - run_offset_) * 1000 / rate_millionths_ * 1000 + 1'000;
+}
+
+void SimNode::SetClockRate(int64_t millionths) {
+  if (millionths == rate_millionths_) return;
+  const Micros before = ClocksHaveRun();
+  rate_millionths_ = millionths;
+  run_offset_ += before - ClocksHaveRun();
+  if (alive()) Kick(0);  // its timers are due at other times now
 }
 
 // ---- releases ---------------------------------------------------------------------------------
@@ -300,6 +313,12 @@ void SimNode::PauseMachine(Micros length) {
   machine_until_ = world_.events().now() + length;
 }
 
+void SimNode::Freeze(Micros length) {
+  if (!alive() || paused_until_ > world_.events().now()) return;
+  PauseMachine(length);
+  JumpWallClock(-length * rate_millionths_ / 1'000'000'000);
+}
+
 // ---- the disk ---------------------------------------------------------------------------------
 
 Micros SimNode::DiskLatency(size_t bytes) {
@@ -386,6 +405,7 @@ void SimNode::Mend() {
     boot_offset_ += (machine_until_ - now) * rate_millionths_ / 1'000'000;
     machine_until_ = 0;
   }
+  RestoreClockRate();
   paused_until_ = std::min(paused_until_, now);
   Wake();
 }

@@ -43,6 +43,11 @@ class SimNode {
   void Work(Micros length);
   // The whole machine stands still. Afterwards only its wall clock shows it.
   void PauseMachine(Micros length);
+  // The same, but no clock shows it.
+  void Freeze(Micros length);
+  // Both clocks advance by so many microseconds in a second.
+  void SetClockRate(int64_t millionths);
+  void RestoreClockRate() { SetClockRate(usual_rate_millionths_); }
   void JumpWallClock(UnixMs by_ms) { wall_offset_ms_ += by_ms; }
   // `bytes_per_s`: the bandwidth for the log; 0: no limit.
   void SlowDisk(Micros extra, Micros length, uint64_t bytes_per_s = 0);
@@ -152,6 +157,7 @@ class SimNode {
   void End(uint64_t connection);
   void Close(uint64_t connection);
   void Cron(uint64_t life);
+  [[nodiscard]] Micros ClocksHaveRun() const;
   [[nodiscard]] Now Clocks();
   [[nodiscard]] Micros TrueTimeOf(Micros boot) const;
 
@@ -170,6 +176,8 @@ class SimNode {
   bool halted_ = false;
   Micros boot_offset_;
   int64_t rate_millionths_;  // of true time
+  int64_t usual_rate_millionths_ = rate_millionths_;
+  Micros run_offset_ = 0;  // of both clocks
   UnixMs wall_offset_ms_ = 0;
   Micros client_left_at_ = 0;
   Micros paused_until_ = 0;

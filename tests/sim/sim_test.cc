@@ -84,6 +84,30 @@ TEST(Simulator, Scenario38_ALeaderThatContradictsWhatIsCommitted) {
   EXPECT_FALSE(core.MayVote());
 }
 
+TEST(Simulator, FrozenClocksMakeOnlyLeaseReadsStale) {
+  const auto run = [](uint64_t seed, bool lease_reads) {
+    Plan plan = Plan::Calm(seed, 3);
+    plan.lease_reads = lease_reads;
+    plan.clients = 12;
+    plan.keys = 1;
+    plan.think_most_us = 10'000;
+    plan.chaos_us = 2'000'000;
+    plan.BreakClocks();
+    return World(plan).Run();
+  };
+  // Few seeds find it. Beginning at one that does keeps the test short.
+  constexpr uint64_t kFirstSeed = 25;
+  for (uint64_t seed = kFirstSeed; seed < kFirstSeed + 150; ++seed) {
+    const Report by_lease = run(seed, /*lease_reads=*/true);
+    if (by_lease.ok) continue;
+    EXPECT_TRUE(by_lease.failure.contains("was committed when it was asked")) << by_lease.failure;
+    const Report by_quorum = run(seed, /*lease_reads=*/false);
+    EXPECT_TRUE(by_quorum.ok) << "seed " << seed << ": " << by_quorum.failure;
+    return;
+  }
+  FAIL() << "no seed finds the stale read";
+}
+
 TEST(Minimize, FindsTheTwoFaultsThatMatter) {
   const Plan plan = Plan::Swarm(9);
   ASSERT_GT(plan.faults.size(), 8U);

@@ -216,6 +216,7 @@ Micros Watcher::LeaseOf(NodeId leader) const {
 }
 
 void Watcher::ExpectFree(NodeId voter, Term term) {
+  if (world_.plan().clocks_fail) return;
   const auto end = bound_until_.lower_bound({voter, term});
   for (auto it = bound_until_.lower_bound({voter, Term()}); it != end; ++it) {
     const Micros left = it->second - world_.events().now();
@@ -356,6 +357,7 @@ void Watcher::SeeLease(SimNode& node, Life& life, const raft::Core& core) {
   newest = life.lease_round = std::max(newest, life.lease_round);
   if (alone) life.alone_until = world_.events().now() + LeaseOf(node.id());
   if (reads == read_before || world_.events().now() <= life.alone_until) return;
+  if (world_.plan().clocks_fail) return;
   const std::map<Round, Micros>& sent_at = rounds_[core.term()].sent_at;
   const auto behind = sent_at.upper_bound(newest);
   const Micros end = behind == sent_at.begin() ? 0 : std::prev(behind)->second + LeaseOf(node.id());
