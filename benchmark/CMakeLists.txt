@@ -21,5 +21,5 @@ kvorum_program(kvorum-rounds SOURCES rounds/main.cc LINK kvorum_load)
 
 # What the hardware allows. Uses only the parser of the product.
 kvorum_program(kvorum-roofline
-  SOURCES roofline/main.cc roofline/leader.cc
+  SOURCES roofline/echo_reads.cc roofline/main.cc roofline/leader.cc
   LINK kvorum_resp Threads::Threads)

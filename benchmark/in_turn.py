@@ -16,8 +16,8 @@ import sys
 
 import newer_servers
 import picture
-from measure import cache_values, in_rounds, Measure, pipelines, scripts, shapes
-from peers import Peer, audit_peers, kvorum, peers, tls_peers
+from measure import cache_values, few_readers, in_rounds, Measure, pipelines, scripts, shapes
+from peers import Peer, audit_peers, kvorum, peers, read_limit, tls_peers
 from side_by_side import ROOT, commit
 
 FIGURES = ("per_s", "p50", "p99", "cpu")
@@ -26,7 +26,7 @@ PICTURED = ("kvorum-3", "valkey-always", "roofline", "redis8-waitaof", "valkey-w
 
 
 def parse(argv):
-    every = shapes(1) + cache_values() + in_rounds() + pipelines() + scripts()
+    every = shapes(1) + few_readers() + cache_values() + in_rounds() + pipelines() + scripts()
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("systems", nargs="+", help="names (side_by_side.py --list), or programs: another "
                         "kvorum-server as three nodes. With follower: in front, the load goes to a "
@@ -60,8 +60,8 @@ def parse(argv):
     newer, why_not = {}, ""
     if any(name.startswith(tuple(newer_servers.PROGRAMS)) for name in arguments.systems):
         newer, why_not = newer_servers.prepare(os.path.join(arguments.folder, newer_servers.SUITE))
-    by_name = {peer.name: peer
-               for peer in peers(arguments.bin, newer) + tls_peers(arguments.bin, newer) + audit_peers(arguments.bin)}
+    by_name = {peer.name: peer for peer in (*peers(arguments.bin, newer), *tls_peers(arguments.bin, newer),
+                                            *audit_peers(arguments.bin), read_limit(arguments.bin))}
     chosen = []
     for name in arguments.systems:
         program = name.removeprefix("follower:")

@@ -48,6 +48,12 @@ def shapes(rate):
     ]
 
 
+def few_readers() -> list[Shape]:
+    """With so few clients, the round trip of a read decides."""
+    return [Shape(f"get-{clients}", title, "read", "kvorum-bench", "--clients", clients, "--reads", 1)
+            for clients, title in ((1, "GET, 1 client"), (8, "GET, 8 clients"))]
+
+
 def cache_values() -> list[Shape]:
     """Pages and fragments. They replace the short values of the first keys."""
     def shape(name: str, title: str, base: str, size: int, keys: int, clients: int = 50) -> Shape:
@@ -119,6 +125,8 @@ def pipelines() -> list[Shape]:
         shape("set-publish", "write", f"SET k {value};PUBLISH c m", 1, 50),
         shape("plain-get", "read", f"GET {present}", 10),
         shape("two-gets", "read", f"GET {present};GET {present}", 10),
+        shape("mget", "read", f"MGET {' '.join([present] * 5)}", 10),
+        shape("watch-get", "read", f"WATCH {present};GET {present};UNWATCH", 10),
         shape("read-only-multi", "read", f"MULTI;GET {present};GET {present};EXEC", 10),
         shape("empty-pop", "read", "RPOP none", 10),
         shape("failing-set-nx", "read", f"SET {present} v NX", 10),

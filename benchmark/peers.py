@@ -180,6 +180,16 @@ def roofline(binary):
     return started(make)
 
 
+def read_limit(bin_folder: str) -> "Peer":
+    """For in_turn.py: a server without data that answers each batch after one echo."""
+    def make(system: System) -> None:
+        port = free_port(2)  # the echo listens on the next one
+        system.knows_all = False
+        system.start([os.path.join(os.path.abspath(bin_folder), "kvorum-roofline"), "--role", "reads", "--port", port])
+        system.serve(lambda: port if ask(port, "PING") == "OK" else None)
+    return Peer("read-limit", "The limit: one echo", "nowhere", started(make))
+
+
 def redis(command, *extra, replicas=0, after=None, tls=False):
     """redis-server or valkey-server, alone or with synchronized replicas."""
     def make(system):
@@ -240,8 +250,8 @@ def peers(bin_folder, newer):
     redis7 = ["redis-server"]
     rows = [
         Peer("kvorum-3", "Kvorum, 3 nodes", "on 2 of 3 disks", kvorum(server, 3)),
-        Peer("kvorum-3-quorum", "Kvorum, 3 nodes, quorum reads", "on 2 of 3 disks",
-             kvorum(server, 3, "--read-mode", "quorum"), quick=False),
+        Peer("kvorum-3-lease", "Kvorum, 3 nodes, lease reads", "on 2 of 3 disks",
+             kvorum(server, 3, "--read-mode", "lease"), quick=False),
         Peer("kvorum-3-follower", "Kvorum, 3 nodes, at a follower", "on 2 of 3 disks",
              kvorum(server, 3, at_follower=True), quick=False),
         Peer("kvorum-1", "Kvorum, 1 node", "on the disk", kvorum(server, 1)),

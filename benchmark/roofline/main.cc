@@ -9,9 +9,11 @@
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
+#include <functional>
 #include <map>
 #include <string>
 
+#include "benchmark/roofline/echo_reads.h"
 #include "benchmark/roofline/follower.h"
 #include "benchmark/roofline/leader.h"
 #include "benchmark/roofline/sockets.h"
@@ -26,6 +28,8 @@ namespace roofline = kvorum::roofline;
 or each on its own, the followers first
   kvorum-roofline --role follower --port P --file F
   kvorum-roofline --role leader --port P --file F --peers P1,P2    (ports of the two)
+or a server without data that answers after one echo (from the port behind P)
+  kvorum-roofline --role reads --port P
 )",
              stderr);
   std::exit(2);
@@ -38,17 +42,24 @@ uint16_t Port(std::string_view text) {
   return port;
 }
 
-// Starts a follower in a process that ends with this one. Returns a connection to it.
-int Fork(int port, const std::string& file) {
+// Runs `serve` on a listening socket, in a process that ends with this one. Returns a connection to
+// it.
+int Fork(int port, const std::function<void(int)>& serve) {
   const int listening = roofline::Listen(static_cast<uint16_t>(port));
   if (fork() == 0) {
     prctl(PR_SET_PDEATHSIG, SIGKILL);
-    roofline::LogFile log(file);
-    roofline::RunFollower(listening, log);
+    serve(listening);
     _exit(0);
   }
   close(listening);
   return roofline::Connect(static_cast<uint16_t>(port));
+}
+
+int ForkFollower(int port, const std::string& file) {
+  return Fork(port, [&file](int listening) {
+    roofline::LogFile log(file);
+    roofline::RunFollower(listening, log);
+  });
 }
 
 }  // namespace
@@ -60,6 +71,10 @@ int main(int argc, char** argv) {
   std::string file = flags["--file"];
   const std::string role = flags["--role"];
   const std::string dir = flags["--dir"];
+  if (role == "reads") {
+    const int echo = Fork(port + 1, roofline::RunEcho);
+    roofline::RunEchoReads(roofline::Listen(port), echo);
+  }
   if (role == "follower" && !file.empty()) {
     roofline::LogFile log(file);
     roofline::RunFollower(roofline::Listen(port), log);
@@ -74,7 +89,8 @@ int main(int argc, char** argv) {
       peers.remove_prefix(std::min(comma + 1, peers.size()));
     }
   } else if (role.empty() && !dir.empty()) {
-    followers = {Fork(port + 1, dir + "/follower-1"), Fork(port + 2, dir + "/follower-2")};
+    followers = {ForkFollower(port + 1, dir + "/follower-1"),
+                 ForkFollower(port + 2, dir + "/follower-2")};
     file = dir + "/leader";
   } else {
     Usage();
