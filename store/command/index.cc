@@ -25,6 +25,21 @@ bool CheckArity(const CommandRow& row, size_t argc) {
   return row.arity > 0 ? argc == wanted : argc >= wanted;
 }
 
+// Whether Redis or one of its modules has this command, so that it is no typing mistake.
+static bool IsLackedCommand(std::string_view name) {
+  // A name that ends in a dot stands for a whole module.
+  constexpr std::string_view kLacked[] = {
+      "cf.",        "cms.",       "tdigest.",    "topk.",     "ts.",        "ft.config",
+      "ft.dictadd", "ft.dictdel", "ft.dictdump", "ft.drop",   "ft.profile", "ft.sugadd",
+      "ft.sugdel",  "ft.sugget",  "ft.suglen",   "vadd",      "vcard",      "vdim",
+      "vemb",       "vgetattr",   "vinfo",       "vismember", "vlinks",     "vrandmember",
+      "vrange",     "vrem",       "vsetattr",    "vsim"};
+  return std::ranges::any_of(kLacked, [name](std::string_view lacked) {
+    return resp::EqualsIgnoreCase(lacked.ends_with('.') ? name.substr(0, lacked.size()) : name,
+                                  lacked);
+  });
+}
+
 void ReplyUnknownCommand(Argv argv, resp::Reply& reply) {
   std::string arguments;
   for (const std::string_view arg : argv.subspan(1)) {
@@ -35,6 +50,7 @@ void ReplyUnknownCommand(Argv argv, resp::Reply& reply) {
   std::string text = "ERR unknown command '";
   text.append(Printable(argv[0], kErrorEchoBytes));
   text.append("', with args beginning with: ").append(arguments);
+  if (IsLackedCommand(argv[0])) text.append("(Kvorum lacks this command)");
   reply.Error(text);
 }
 
