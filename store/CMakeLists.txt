@@ -167,9 +167,13 @@ kvorum_library(store
     search/definition_commands.cc
     search/dictionary.cc
     search/engine.cc
+    search/excerpts.cc
     search/expansion.cc
+    search/explain_commands.cc
     search/expression.cc
     search/figures.cc
+    search/functions.cc
+    search/hybrid_command.cc
     search/index.cc
     search/info_commands.cc
     search/matcher.cc
@@ -180,17 +184,22 @@ kvorum_library(store
     search/query_memory.cc
     search/query_parser.cc
     search/ranking.cc
+    search/reducers.cc
     search/run.cc
     search/scan.cc
     search/schema.cc
+    search/scorer.cc
     search/search_command.cc
     search/shards.cc
     search/source.cc
+    search/spelling_command.cc
     search/stages.cc
     search/status.cc
+    search/time_functions.cc
     search/value.cc
     search/vector_codes.cc
     search/vectors.cc
+    search/word_clauses.cc
     search/words.cc
     sets/rdb_set.cc
     sets/set_algebra.cc
@@ -273,6 +282,7 @@ kvorum_library(store
     absl::flat_hash_set
     absl::function_ref
     absl::inlined_vector
+    absl::time
     PkgConfig::UTF8PROC
     PkgConfig::XXHASH
     ${STEMMER_LIBRARY}

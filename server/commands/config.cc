@@ -138,6 +138,12 @@ std::string RenewTls(const Node& node, const Config& changed, store::Argv argv) 
 // False: the error was written. The leader checks this, too, but by then the node has changed its
 // own directives, and marked all of them for CONFIG REWRITE.
 bool FitsFeatureLevel(LocalCall& call, const std::vector<std::string>& words) {
+  // A shard below that level would never take the value.
+  const store::SettingRow& dialect = store::RowOf(store::Setting::kSearchDefaultDialect);
+  if (std::ranges::contains(words, dialect.name) && call.node.member().KnowsFeatureLevel()) {
+    const std::string refusal = call.node.groups().LevelRefusal(dialect.level);
+    if (!refusal.empty()) return call.reply.Error(refusal), false;
+  }
   // A follower's level may lag, so it decides only if the request has such directives.
   const bool decides = call.node.member().core().IsLeader() || words.size() < call.argv.size();
   if (words.empty() || !decides || !call.node.caught_up()) return true;

@@ -296,7 +296,7 @@ constexpr Row kRows[] = {
      kLines,
      {Fate::kDiffers,
       "no file is loaded. JSON, Bloom filters and search are built in (builtin-modules), and the "
-      "commands of other modules are unknown"}},
+      "commands of other modules are unknown. For DEFAULT_DIALECT, set search-default-dialect"}},
     {"loadmodule-ex",
      "",
      kLines,

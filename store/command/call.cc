@@ -86,12 +86,21 @@ bool IsReplicaOf(const CommandRow& row) {
   return row.opcode == Opcode::kReplicaof || row.opcode == Opcode::kSlaveof;
 }
 
-std::string ImportRefusal(const ImportState& import, const CommandRow& row) {
+// The source's stream has no definitions, so they can be prepared before the cutover.
+static bool OnlyDefinesIndex(const CommandRow& row, Argv argv, FeatureLevel level) {
+  const bool deletes = row.opcode == Opcode::kFtDeleteDocuments ||
+                       (row.opcode == Opcode::kFtDropindex && argv.size() > 2);
+  return level >= kWiderSearchLevel && row.topic() == Topic::kSearch && !deletes;
+}
+
+static std::string ImportRefusal(const ImportState& import, const CommandRow& row, Argv argv,
+                                 FeatureLevel level) {
   if (!import.active() || row.Has(kFlagLoading) || row.Has(kFlagAdmin)) return {};
   if (import.stage == ImportState::Stage::kFailed)
     return "MASTERDOWN The import has failed: " + import.trouble;
   if (import.hides_data()) return "LOADING Redis is loading the dataset in memory";
-  const bool writes = row.route == Route::kWrite && !row.Has(kAclNoData);
+  const bool writes =
+      row.route == Route::kWrite && !row.Has(kAclNoData) && !OnlyDefinesIndex(row, argv, level);
   return writes ? "READONLY You can't write against a read only replica." : "";
 }
 
@@ -102,7 +111,7 @@ void RunCommand(const Call::Context& context, const CommandRow& row, Argv argv,
   if (row.level > context.level || (row.IsOfModule() && !context.keyspace.settings().has_modules()))
     return ReplyUnknownCommand(argv, reply);
   if (context.keyspace.import().active() && !context.imports) {
-    const std::string refusal = ImportRefusal(context.keyspace.import(), row);
+    const std::string refusal = ImportRefusal(context.keyspace.import(), row, argv, context.level);
     if (!refusal.empty()) return reply.Error(refusal);
   }
   if (const GroupState& group = context.keyspace.group(); group.IsSharded()) {

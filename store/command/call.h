@@ -471,8 +471,6 @@ class Call {
 [[nodiscard]] bool LacksAllKeys(const Call& call);
 
 [[nodiscard]] bool IsReplicaOf(const CommandRow& row);
-// The error for a command that must not run because of the import, or "".
-[[nodiscard]] std::string ImportRefusal(const ImportState& import, const CommandRow& row);
 
 // The only way to run a command on the machine: from an entry, for a read, and inside EXEC.
 void RunCommand(const Call::Context& context, const CommandRow& row, Argv argv,

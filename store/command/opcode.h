@@ -206,8 +206,11 @@ enum class Opcode : uint16_t {
   kFtAggregatePart = 192,
   kFtTagvalsPart = 193,
   kFtInfoPart = 194,
+  kFtSynupdate = 195,
+  kFtHybridPart = 196,  // these two: as kFtSearchPart
+  kFtSpellcheckPart = 197,
 };
 
-inline constexpr uint16_t kOpcodeEnd = 195;  // one past the last
+inline constexpr uint16_t kOpcodeEnd = 198;  // one past the last
 
 }  // namespace kvorum::store

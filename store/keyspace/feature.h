@@ -137,6 +137,8 @@ inline constexpr FeatureLevel kWantedSpaceLevel = 14;
 inline constexpr FeatureLevel kAllCategoriesLevel = 14;
 // Nodes confirm that they count a subscription, and shards report their numbers of keys.
 inline constexpr FeatureLevel kWholeClusterLevel = 14;
+// Synonyms, hybrid queries, spelling, a default dialect, and definitions during an import.
+inline constexpr FeatureLevel kWiderSearchLevel = 14;
 // The highest level that this release supports.
 inline constexpr FeatureLevel kFeatureLevel = std::size(kFeatures);
 // The level of the previous release. Only the state machine knows lower levels, for the entries of

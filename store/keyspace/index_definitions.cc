@@ -4,8 +4,36 @@
 #include <utility>
 
 #include "base/coding.h"
+#include "resp/format.h"
 
 namespace kvorum::store {
+namespace {
+
+constexpr std::string_view kSynonymsWord = "SYNONYMS";
+
+}  // namespace
+
+DefinitionParts DefinitionParts::Of(std::span<const std::string> words) {
+  DefinitionParts parts;
+  while (words.size() > 2 && words[0] == kSynonymsWord) {
+    const uint64_t count = resp::ParseUnsigned(words[1]).value_or(0);
+    if (count == 0 || count > words.size() - 2) break;
+    parts.synonyms.push_back(words.subspan(2, count));
+    words = words.subspan(2 + count);
+  }
+  parts.schema = words;
+  return parts;
+}
+
+std::vector<std::string> DefinitionParts::Joined() const {
+  std::vector<std::string> words;
+  for (const std::span<const std::string> group : synonyms) {
+    words.insert(words.end(), {std::string(kSynonymsWord), std::to_string(group.size())});
+    words.append_range(group);
+  }
+  words.append_range(schema);
+  return words;
+}
 
 const IndexDefinitions::ByName::value_type* IndexDefinitions::Find(std::string_view name) const {
   const auto alias = aliases_.find(name);
@@ -25,8 +53,13 @@ void IndexDefinitions::Remove(std::string name) {
 std::vector<std::vector<std::string>> IndexDefinitions::Commands() const {
   std::vector<std::vector<std::string>> commands;
   for (const auto& [name, words] : indexes_) {
+    const DefinitionParts parts = DefinitionParts::Of(*words);
     commands.push_back({"FT.CREATE", name});
-    commands.back().insert(commands.back().end(), words->begin(), words->end());
+    commands.back().append_range(parts.schema);
+    for (const std::span<const std::string> group : parts.synonyms) {
+      commands.push_back({"FT.SYNUPDATE", name, group.front(), "SKIPINITIALSCAN"});
+      commands.back().append_range(group.subspan(1));
+    }
   }
   for (const auto& [alias, index] : aliases_) commands.push_back({"FT.ALIASADD", alias, index});
   return commands;

@@ -8,16 +8,27 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 namespace kvorum::store {
 
+// The two parts of a definition's words. Each group is stored as SYNONYMS, the number of the words
+// that follow, its name, and its terms.
+struct DefinitionParts {
+  static DefinitionParts Of(std::span<const std::string> words);
+  [[nodiscard]] std::vector<std::string> Joined() const;
+
+  std::vector<std::span<const std::string>> synonyms;  // a name, and the terms
+  std::span<const std::string> schema;
+};
+
 class IndexDefinitions {
  public:
-  // The arguments of FT.CREATE after the name, followed by the fields that FT.ALTER has added. A
-  // changed definition is a new object.
+  // The groups of synonyms, the arguments of FT.CREATE after the name, and the fields that FT.ALTER
+  // has added. A changed definition is a new object.
   using Words = std::shared_ptr<const std::vector<std::string>>;
   using ByName = std::map<std::string, Words, std::less<>>;
   using Aliases = std::map<std::string, std::string, std::less<>>;

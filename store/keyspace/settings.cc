@@ -166,6 +166,16 @@ constexpr SettingRow kSettings[] = {
      "filter has only one layer.",
      {},
      kModulesLevel},
+    {Setting::kSearchDefaultDialect,
+     "search-default-dialect",
+     "",
+     SettingKind::kNumber,
+     1,
+     1,
+     4,
+     "The dialect of a search query that has no DIALECT.",
+     {},
+     kWiderSearchLevel},
 };
 
 consteval bool ValidSettings() {

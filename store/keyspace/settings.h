@@ -48,6 +48,7 @@ enum class Setting : uint8_t {
   kBfErrorRate,
   kBfInitialSize,
   kBfExpansionFactor,
+  kSearchDefaultDialect,
   kEnd,
 };
 inline constexpr size_t kSettingCount = static_cast<size_t>(Setting::kEnd);

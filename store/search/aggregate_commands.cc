@@ -20,26 +20,11 @@ namespace {
 constexpr size_t kDefaultPageSize = 1000;
 
 void ReplyTuple(const Tuple& tuple, const std::vector<std::string>& columns, resp::Reply& reply) {
-  const auto is_column = [&](const auto& other) {
-    return std::ranges::count(columns, other.first) > 0;
-  };
-  const auto missing = std::ranges::count_if(tuple.values, &Value::is_missing);
-  const auto hidden = std::ranges::count_if(tuple.others, is_column);
   if (IsResp3(reply)) {
     reply.Map(2);
     reply.Simple("extra_attributes");
   }
-  reply.Map(tuple.values.size() + tuple.others.size() - static_cast<size_t>(missing + hidden));
-  for (size_t i = 0; i < tuple.values.size(); ++i) {
-    if (tuple.values[i].is_missing()) continue;
-    reply.Bulk(columns[i]);
-    ReplyValue(tuple.values[i], reply);
-  }
-  for (const auto& other : tuple.others) {
-    if (is_column(other)) continue;
-    reply.Bulk(other.first);
-    reply.Bulk(other.second);
-  }
+  ReplyColumns(tuple, columns, reply);
   if (!IsResp3(reply)) return;
   reply.Simple("values");
   reply.Array(0);
@@ -91,22 +76,22 @@ class AggregateJob final : public Job, private Collector {
   Parsed<> Prepare(Argv argv, const std::shared_ptr<const Schema>& schema, Slice& slice) override {
     schema_ = schema;
     Arguments in(argv.subspan(3));
-    QueryOptions options;
     std::vector<PipelineStep> steps;
     while (in.HasMore()) {
-      if (const std::optional<PipelineStep> step = TakePipelineStep(in)) {
-        steps.push_back(*step);
-      } else if (!TakeQueryOption(in, *schema, options, *this)) {
-        TakeOption(in);
-      }
-      if (steps.size() > kMaxStages)
-        in.Fail("an aggregation has at most " + std::to_string(kMaxStages) + " steps");
+      if (!TakePipelineStep(in, steps) && !TakeQueryOption(in, *schema)) TakeOption(in);
     }
     if (!in.ok()) return std::unexpected(in.error());
     as_arrays_ = options.dialect >= 3;
-    Parsed<> parsed = ReserveAndParse(argv, *schema, options, query_, slice);
+    if (!Reserve(argv.subspan(3), slice)) return {};
+    Parsed<> parsed = Parse(argv[2], *schema, query_, slice);
     if (!parsed || !slice.error.empty()) return parsed;
-    return pipeline_.Compile(steps, *schema, query_, options.parameters, adds_scores_);
+    Pipeline::Input input{*schema, query_, options};
+    if (adds_scores_) {
+      input.loaded.push_back({.kind = Property::Kind::kScore, .name = std::string(kScoreProperty)});
+      input.has_score = true;
+      input.normalizes_score = query_.scoring == Scoring::kBm25StdNorm;
+    }
+    return pipeline_.Compile(steps, input);
   }
 
   [[nodiscard]] bool needs_exact_counts() const override {
@@ -140,6 +125,7 @@ class AggregateJob final : public Job, private Collector {
   bool Merge(Call& call, Argv parts, Slice& slice) override {
     if (!merger_) {
       merger_.emplace(parts);
+      if (merger_->matches() < parts.size()) pipeline_.IgnoreElements();
       unmerged_ = query_.nearest ? query_.nearest->count : SIZE_MAX;
     }
     return RunStages(call, slice, [&]() -> std::optional<Tuple> {
@@ -204,7 +190,7 @@ class AggregateJob final : public Job, private Collector {
   }
 
   void LeaveIndex(const Call& call, Slice& slice) {
-    if (makes_part) part_.emplace(call);
+    if (makes_part) part_.emplace(call, pipeline_.loads_elements() ? 1 : 0);
     if (nearest_) {
       for (const Ranking::Hit* const hit : nearest_->Best(slice)) {
         const size_t emitted = part_ ? part_->size() : by_distance_.bytes();
@@ -343,14 +329,14 @@ constexpr CommandRow kRows[] = {
      .scope = Scope::kAllShards,
      .docs = {"Groups, computes and sorts the values of the documents that match a query.", "8.0.0",
               "search", "O(N log N), for N matches. Other clients are served meanwhile."},
-     .syntax =
-         "index:string query:string [VERBATIM] [ADDSCORES] [LOAD count property [property ...]] "
-         "[GROUPBY count [property ...]] [REDUCE function count [argument ...] [AS name]] "
-         "[APPLY expression AS name] [FILTER expression] "
-         "[SORTBY count property [property ...] [MAX max:integer]] [LIMIT offset count] "
-         "[WITHCURSOR [COUNT count] [MAXIDLE milliseconds]] "
-         "[PARAMS count name value [name value ...]] [TIMEOUT milliseconds] "
-         "[DIALECT dialect:integer]",
+     .syntax = "index:string query:string [VERBATIM] [SCORER scorer] [ADDSCORES] "
+               "[LOAD count property [property ...]] "
+               "[GROUPBY count [property ...]] [REDUCE function count [argument ...] [AS name]] "
+               "[APPLY expression AS name] [FILTER expression] "
+               "[SORTBY count property [property ...] [MAX max:integer]] [LIMIT offset count] "
+               "[WITHCURSOR [COUNT count] [MAXIDLE milliseconds]] "
+               "[PARAMS count name value [name value ...]] [TIMEOUT milliseconds] "
+               "[DIALECT dialect:integer]",
      .handler = FtAggregate,
      .reach = Reach::kKnownWhenRun},
     {.name = "ft.cursor",

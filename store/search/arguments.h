@@ -4,6 +4,7 @@
 // its errors may quote the request.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -19,6 +20,17 @@ namespace kvorum::store::search {
 // A client's text for an error message.
 inline std::string Quoted(std::string_view text) {
   return "'" + std::string(text.substr(0, kErrorEchoBytes)) + "'";
+}
+
+// For the end of an error about an unknown word: whether Redis has it.
+inline std::string_view HintFor(std::string_view word) {
+  constexpr std::string_view kLacked[] = {
+      "EXPANDER",      "EXPLAINSCORE", "FILTER",          "FORMAT",      "GEOSHAPE",
+      "HAMMING",       "INDEXALL",     "LANGUAGE_FIELD",  "NOSTOPWORDS", "PAYLOAD",
+      "PAYLOAD_FIELD", "SCORE_FIELD",  "SKIPINITIALSCAN", "TEMPORARY",   "TERMS",
+      "WITHCURSOR",    "WITHPAYLOADS", "WITHSORTKEYS",    "chinese"};
+  const auto is_it = [word](std::string_view one) { return resp::EqualsIgnoreCase(word, one); };
+  return std::ranges::any_of(kLacked, is_it) ? ": Kvorum lacks it here" : "";
 }
 
 class Arguments {
@@ -61,7 +73,10 @@ class Arguments {
     Fail("the number after " + Quoted(option_) + " is invalid or out of range");
     return least;
   }
-  void RefuseNext() { Fail("unknown or unsupported argument " + Quoted(Next())); }
+  void RefuseNext(std::string_view what = "argument") {
+    const std::string_view word = Next();
+    Fail("unknown or unsupported " + std::string(what) + " " + Quoted(word).append(HintFor(word)));
+  }
 
   // `text` has no error code. An empty one is no error.
   void Fail(std::string_view text) {

@@ -6,12 +6,14 @@
 #include <utility>
 
 #include "store/search/limits.h"
+#include "store/search/value.h"
 
 namespace kvorum::store::search {
 namespace {
 
 using PatternKind = TermPattern::Kind;
 
+constexpr size_t kTokensOfCircle = 4;
 // They tune approximate indexes, and change nothing in an exact one.
 constexpr std::string_view kVectorTuning[] = {"EF_RUNTIME",
                                               "EPSILON",
@@ -21,11 +23,6 @@ constexpr std::string_view kVectorTuning[] = {"EF_RUNTIME",
                                               "USE_SEARCH_HISTORY",
                                               "SEARCH_BUFFER_CAPACITY",
                                               "SHARD_K_RATIO"};
-
-PatternKind KindOfStars(bool before, bool after) {
-  if (before) return after ? PatternKind::kInfix : PatternKind::kSuffix;
-  return after ? PatternKind::kPrefix : PatternKind::kExact;
-}
 
 FieldSet OnlyField(FieldId field) { return std::make_shared<const std::vector<FieldId>>(1, field); }
 
@@ -38,10 +35,37 @@ bool EndsWithPlain(std::string_view text, char last) {
 
 }  // namespace
 
+PatternKind KindOfStars(bool before, bool after) {
+  if (before) return after ? PatternKind::kInfix : PatternKind::kSuffix;
+  return after ? PatternKind::kPrefix : PatternKind::kExact;
+}
+
 std::optional<FieldId> ClauseParser::Find(std::string_view name, FieldType type) const {
   const std::optional<FieldId> id = schema_.Find(name);
   return id && schema_.fields[*id].type == type && schema_.fields[*id].is_indexed ? id
                                                                                   : std::nullopt;
+}
+
+std::optional<FieldId> ClauseParser::Need(std::string_view name, FieldType type) {
+  const std::optional<FieldId> id = Find(name, type);
+  if (id || options_.dialect == 1) return id;
+  const std::optional<FieldId> other = schema_.Find(name);
+  if (!other) {
+    text_.Fail("Unknown field " + Quoted(name));
+  } else if (schema_.fields[*other].type == type) {
+    text_.Fail("the field " + Quoted(name) + " has NOINDEX");
+  } else {
+    text_.Fail("the field " + Quoted(name) + " is " +
+               std::string(kFieldTypeNames[std::to_underlying(schema_.fields[*other].type)]) +
+               ", but its clause is for " + std::string(kFieldTypeNames[std::to_underlying(type)]));
+  }
+  return std::nullopt;
+}
+
+FieldSet ClauseParser::NamedTextFields(const std::vector<std::string>& names) {
+  const std::vector<std::string_view> views(names.begin(), names.end());
+  for (const std::string_view name : views) Need(name, FieldType::kText);
+  return TextFields(views);
 }
 
 FieldSet ClauseParser::TextFields(std::optional<Argv> names) const {
@@ -66,20 +90,9 @@ void ClauseParser::Count(size_t terms) {
 }
 
 Condition ClauseParser::Terms(TermClause clause) {
+  clause.is_negated = is_negated;
   query_.terms.push_back(std::move(clause));
   return {.op = Condition::Op::kTerms, .clause = query_.terms.size() - 1};
-}
-
-// ---- words --------------------------------------------------------------------------------------
-
-bool ClauseParser::IsAtWord() const {
-  std::string_view rest = text_.rest();
-  if (rest.starts_with('"') || rest.starts_with('%')) return true;
-  if (options_.dialect > 1 && resp::EqualsIgnoreCase(rest.substr(0, 10), "ismissing("))
-    return false;
-  if (rest.starts_with('*')) rest.remove_prefix(1);
-  if (rest.starts_with('$') && options_.dialect > 1) rest.remove_prefix(1);
-  return !rest.empty() && (IsWordByte(rest.front()) || (rest.front() == '\\' && rest.size() > 1));
 }
 
 // After "w'".
@@ -93,76 +106,38 @@ TermPattern ClauseParser::Wildcard() {
   return pattern;
 }
 
-TermPattern ClauseParser::WordPattern() {
-  if (options_.dialect > 1 && text_.rest().starts_with("w'") && text_.TakeHere("w'"))
-    return Wildcard();
-  constexpr size_t kMaxEdits = 3;
-  TermPattern pattern;
-  while (pattern.edits < kMaxEdits && text_.TakeHere("%")) ++pattern.edits;
-  const bool star_before = pattern.edits == 0 && text_.TakeHere("*");
-  const bool is_parameter = options_.dialect > 1 && text_.TakeHere("$");
-  pattern.text = is_parameter ? std::string(text_.Parameter()) : text_.Word();
-  // Each use of a parameter is a copy.
-  if (is_parameter) Count(pattern.text.size() / kMaxPatternBytes);
-  if (pattern.edits == 0) {
-    pattern.kind = KindOfStars(star_before, text_.TakeHere("*"));
-    return pattern;
-  }
-  pattern.kind = PatternKind::kFuzzy;
-  text_.Expect(std::string(pattern.edits, '%'));
-  if (pattern.text.size() > kMaxPatternBytes)
-    text_.Fail("a fuzzy word has at most " + std::to_string(kMaxPatternBytes) + " bytes");
-  return pattern;
-}
-
-std::optional<Condition> ClauseParser::Word(const FieldSet& fields) {
-  Count(1);
-  if (text_.TakeHere("\"")) {
-    const std::string_view phrase = text_.Until("\"");
-    text_.Expect("\"");
-    return Phrase(phrase, fields);
-  }
-  TermPattern pattern = WordPattern();
-  ToLowerCase(pattern.text);
-  if (pattern.kind == PatternKind::kExact) {
-    if (schema_.IsStopWord(pattern.text)) return std::nullopt;
-    if (!options_.is_verbatim) pattern.kind = PatternKind::kStem;
-  }
-  return Terms({fields, {std::move(pattern)}, /*is_word=*/true});
-}
-
 void ClauseParser::NeedEmpty(const std::vector<FieldId>& fields) {
   const auto has_it = [this](FieldId id) { return schema_.fields[id].indexes_empty; };
   if (!fields.empty() && std::ranges::none_of(fields, has_it))
     text_.Fail("a search for the empty string needs a field with INDEXEMPTY");
 }
 
-Condition ClauseParser::Phrase(std::string_view text, const FieldSet& fields) {
-  if (text.empty()) {
-    NeedEmpty(*fields);
-    return Terms({fields, {TermPattern()}});
-  }
-  Condition phrase{.op = Condition::Op::kAnd, .proximity = {.slop = 0, .is_ordered = true}};
-  for (std::string word; text_.ok() && NextWord(text, word);) {
-    if (schema_.IsStopWord(word)) continue;
-    if (!phrase.operands.empty()) Count(1);
-    phrase.operands.push_back(Terms({fields, {{PatternKind::kExact, word}}, /*is_word=*/true}));
-  }
-  if (phrase.operands.size() == 1) return std::move(phrase.operands.front());
-  return phrase.operands.empty() ? Condition() : std::move(phrase);
-}
-
 // ---- tags ---------------------------------------------------------------------------------------
 
-TermPattern ClauseParser::TagPattern() {
-  if (text_.Take("\"")) {
-    TermPattern pattern{PatternKind::kExact, Unescaped(text_.Until("\""))};
+// An apostrophe opens a quote only if the next one ends the tag.
+std::optional<std::string_view> ClauseParser::TakeQuotedTag() {
+  if (text_.TakeHere("\"")) {
+    const std::string_view quoted = text_.Until("\"");
     text_.Expect("\"");
-    return pattern;
+    return quoted;
   }
+  QueryText ahead = text_;
+  if (!ahead.TakeHere("'")) return std::nullopt;
+  const std::string_view quoted = ahead.Until("'");
+  if (!ahead.TakeHere("'")) return std::nullopt;
+  ahead.TakeHere("*");
+  if (!ahead.Take("|") && !ahead.Take("}")) return std::nullopt;
+  text_.Skip(quoted.size() + 2);
+  return quoted;
+}
+
+TermPattern ClauseParser::TagPattern() {
+  text_.SkipSpace();
   if (options_.dialect > 1 && text_.rest().starts_with("w'") && text_.TakeHere("w'"))
     return Wildcard();
   const bool star_before = text_.TakeHere("*");
+  if (const std::optional<std::string_view> quoted = TakeQuotedTag())
+    return {KindOfStars(star_before, text_.TakeHere("*")), Unescaped(*quoted)};
   if (options_.dialect > 1 && text_.TakeHere("$")) {
     const std::string_view value = text_.Parameter();
     Count(value.size() / kMaxPatternBytes);
@@ -181,16 +156,16 @@ TermPattern ClauseParser::TagPattern() {
 }
 
 Condition ClauseParser::Tags(std::string_view field) {
-  const std::optional<FieldId> id = Find(field, FieldType::kTag);
+  const std::optional<FieldId> id = Need(field, FieldType::kTag);
   std::vector<TermPattern> patterns;
   do {
     Count(1);
     TermPattern& pattern = patterns.emplace_back(TagPattern());
-    if (id && !schema_.fields[*id].is_case_sensitive) ToLowerCase(pattern.text);
+    id&& schema_.fields[*id].is_case_sensitive ? Compose(pattern.text) : Fold(pattern.text);
     if (id && pattern.kind == PatternKind::kExact && pattern.text.empty()) NeedEmpty({*id});
   } while (text_.Take("|"));
   text_.Expect("}");
-  return id ? Terms({OnlyField(*id), std::move(patterns)}) : Condition();
+  return id ? Terms({OnlyField(*id), std::move(patterns), TermClause::Kind::kTag}) : Condition();
 }
 
 Condition ClauseParser::Missing() {
@@ -236,22 +211,32 @@ size_t ClauseParser::CountOf(std::string_view token, size_t most) {
 
 Condition ClauseParser::Range(std::string_view field, std::string_view low, std::string_view high) {
   Count(1);
-  bool is_empty = false;
-  const auto bound = [&](std::string_view token, double inwards) {
-    if (!token.starts_with('(')) return NumberOf(token);
-    const double excluded = NumberOf(token.substr(1));
-    is_empty |= excluded == inwards;
-    return std::nextafter(excluded, inwards);
+  const auto parse = [this](std::string_view token) {
+    const bool is_excluded = token.starts_with('(');
+    token.remove_prefix(is_excluded ? 1 : 0);
+    return Bound{NumberOf(token), is_excluded, LargeIntegerIn(token)};
   };
-  const double least = bound(low, HUGE_VAL);
-  const double most = bound(high, -HUGE_VAL);
-  const std::optional<FieldId> id = Find(field, FieldType::kNumeric);
+  const std::array bounds{parse(low), parse(high)};
+  bool is_empty = false;
+  const auto included = [&is_empty](const Bound& bound, double inwards) {
+    if (!bound.is_excluded || bound.integer) return bound.number;
+    is_empty |= bound.number == inwards;
+    return std::nextafter(bound.number, inwards);
+  };
+  const double least = included(bounds[0], HUGE_VAL);
+  const double most = included(bounds[1], -HUGE_VAL);
+  const std::optional<FieldId> id = Need(field, FieldType::kNumeric);
   if (!id || is_empty) return {};
-  return {.op = Condition::Op::kRange, .field = *id, .low = least, .high = most};
+  query_.ranges.push_back(bounds);
+  return {.op = Condition::Op::kRange,
+          .clause = query_.ranges.size() - 1,
+          .field = *id,
+          .low = least,
+          .high = most};
 }
 
-Condition ClauseParser::Filter(const NumericFilter& filter) {
-  return Range(filter.field, filter.low, filter.high);
+Condition ClauseParser::Filter(const FieldFilter& filter) {
+  return OfTokens(filter.field, {filter.words.begin(), filter.words.end()});
 }
 
 std::optional<Condition> ClauseParser::Comparison(std::string_view field) {
@@ -259,11 +244,11 @@ std::optional<Condition> ClauseParser::Comparison(std::string_view field) {
   if (text_.Take("<=")) return Range(field, "-inf", Token());
   if (text_.Take(">")) return Range(field, "(" + Token(), "inf");
   if (text_.Take("<")) return Range(field, "-inf", "(" + Token());
-  const bool is_negated = text_.Take("!=");
-  if (!is_negated && !text_.Take("==")) return std::nullopt;
+  const bool differs = text_.Take("!=");
+  if (!differs && !text_.Take("==")) return std::nullopt;
   const std::string number = Token();
   Condition equal = Range(field, number, number);
-  return is_negated ? Condition{.op = Condition::Op::kNot, .operands = {std::move(equal)}} : equal;
+  return differs ? Condition{.op = Condition::Op::kNot, .operands = {std::move(equal)}} : equal;
 }
 
 Condition ClauseParser::Circle(std::string_view field, const std::vector<std::string>& tokens) {
@@ -274,7 +259,7 @@ Condition ClauseParser::Circle(std::string_view field, const std::vector<std::st
   const double radius = NumberOf(tokens[2]);
   if (std::abs(centre.longitude) > 180 || std::abs(centre.latitude) > 90 || radius < 0)
     text_.Fail("the centre or the radius of a circle is out of range");
-  const std::optional<FieldId> id = Find(field, FieldType::kGeo);
+  const std::optional<FieldId> id = Need(field, FieldType::kGeo);
   for (const auto& [unit, metres] : kUnits) {
     if (!resp::EqualsIgnoreCase(tokens[3], unit)) continue;
     if (!id) return {};
@@ -287,7 +272,7 @@ Condition ClauseParser::Circle(std::string_view field, const std::vector<std::st
 Condition ClauseParser::Bracket(std::string_view field) {
   if (options_.dialect > 1 && text_.Take("VECTOR_RANGE")) {
     const double radius = NumberOf(Token());
-    const size_t clause = AddVector(field, radius);
+    const size_t clause = AddVector(field, TakeVector(), radius);
     if (!text_.ok()) return {};
     if (radius < 0 &&
         schema_.fields[query_.vectors[clause].field].vector.metric != Metric::kInnerProduct)
@@ -295,12 +280,15 @@ Condition ClauseParser::Bracket(std::string_view field) {
     text_.Expect("]");
     return {.op = Condition::Op::kVector, .clause = clause};
   }
-  constexpr size_t kTokensOfCircle = 4;
   std::vector<std::string> tokens;
   while (text_.ok() && tokens.size() <= kTokensOfCircle && !text_.Take("]")) {
     tokens.push_back(Token());
     text_.Take(",");
   }
+  return OfTokens(field, tokens);
+}
+
+Condition ClauseParser::OfTokens(std::string_view field, const std::vector<std::string>& tokens) {
   if (tokens.size() == 1 || tokens.size() == 2) return Range(field, tokens.front(), tokens.back());
   if (tokens.size() == kTokensOfCircle) return Circle(field, tokens);
   text_.Fail("brackets need a range, or a longitude, a latitude, a radius and a unit");
@@ -309,10 +297,13 @@ Condition ClauseParser::Bracket(std::string_view field) {
 
 // ---- vectors and attributes ---------------------------------------------------------------------
 
-// The parameter with the vector comes next. After an error, the result is no clause.
-size_t ClauseParser::AddVector(std::string_view field, double radius) {
+std::string_view ClauseParser::TakeVector() {
   text_.Expect("$");
-  const std::string_view bytes = text_.Parameter();
+  return text_.Parameter();
+}
+
+// After an error, the result is no clause.
+size_t ClauseParser::AddVector(std::string_view field, std::string_view bytes, double radius) {
   const std::optional<FieldId> id = Find(field, FieldType::kVector);
   if (!id) text_.Fail(Quoted(field) + " is no vector field");
   if (query_.vectors.size() == kMaxVectorClauses)
@@ -345,7 +336,7 @@ void ClauseParser::Nearest() {
   const size_t count = CountOf(Token(), kMaxResults);
   text_.Expect("@");
   const std::string field = text_.Word();
-  const size_t clause = AddVector(field, HUGE_VAL);
+  const size_t clause = AddVector(field, TakeVector(), HUGE_VAL);
   if (!text_.ok()) return;
   query_.nearest = {count, clause};
   while (text_.ok() && !text_.Take("]")) {
@@ -358,6 +349,14 @@ void ClauseParser::Nearest() {
     Attributes(as_range);
   }
   if (query_.vectors[clause].name.empty()) query_.vectors[clause].name = "__" + field + "_score";
+}
+
+std::optional<Condition> ClauseParser::Similar(const Similarity& similarity) {
+  if (query_.nearest) text_.Fail("the FILTER of VSIM must not have KNN");
+  const size_t clause = AddVector(similarity.field, similarity.bytes, similarity.radius);
+  query_.nearest = {similarity.count, clause};
+  if (similarity.radius == HUGE_VAL) return std::nullopt;
+  return Condition{.op = Condition::Op::kVector, .clause = clause};
 }
 
 void ClauseParser::Attributes(Condition& condition) {

@@ -4,6 +4,8 @@
 // definitions are replicated. Programs compare the errors that have no code.
 #include <algorithm>
 #include <deque>
+#include <ranges>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -33,14 +35,15 @@ bool RefusesName(Call& call, std::string_view name) {
 
 // Null: the error was written. An invalid definition has the empty prefix, so that it can be
 // dropped.
-const Definition* FindToChange(Call& call, std::string_view name, Schema& schema) {
+const Definition* FindToChange(Call& call, std::string_view name, Schema& schema,
+                               std::string_view missing = kErrNoIndexToChange) {
   if (!IsInDatabaseZero(call)) return nullptr;
   const Definition* const definition = call.keyspace().indexes().Find(name);
   if (definition == nullptr) {
-    call.reply.Error(kErrNoIndexToChange);
+    call.reply.Error(missing);
     return nullptr;
   }
-  Parsed<Schema> parsed = ParseSchema(*definition->second);
+  Parsed<Schema> parsed = ParseSchema(DefinitionParts::Of(*definition->second).schema);
   schema = parsed ? *std::move(parsed) : Schema{.prefixes = {""}};
   return MayUsePrefixes(call, schema.prefixes, /*writes=*/true) ? definition : nullptr;
 }
@@ -82,19 +85,50 @@ void FtAlter(Call& call) {
   if (definition == nullptr) return;
   if (!resp::EqualsIgnoreCase(call.Arg(2), "SCHEMA") || !resp::EqualsIgnoreCase(call.Arg(3), "ADD"))
     return call.reply.Error(kErrSyntax);
-  std::vector<std::string_view> words(definition->second->begin(), definition->second->end());
+  std::vector<std::string> words = *definition->second;
   // Alone first: after the old fields, a word could become an option of the last one.
   std::vector<std::string_view> added{"ON", before.is_json ? "JSON" : "HASH", "SCHEMA"};
-  for (auto* const list : {&words, &added})
-    list->insert(list->end(), call.argv.begin() + 4, call.argv.end());
+  added.append_range(call.argv.subspan(4));
+  words.insert(words.end(), call.argv.begin() + 4, call.argv.end());
   const Parsed<Schema> alone = ParseSchema(Argv(added));
   if (Refuse(call.reply, alone)) return;
-  const Parsed<Schema> after = ParseSchema(Argv(words));
+  const Parsed<Schema> after = ParseSchema(DefinitionParts::Of(words).schema);
   if (Refuse(call.reply, after)) return;
   if (after->fields.size() != before.fields.size() + alone->fields.size())
     return call.reply.Error("ERR a field must not be named like an option");
   if (!ReserveForDefinitions(call)) return;
-  call.WritableKeyspace().EditIndexes().Put(definition->first, {words.begin(), words.end()});
+  call.WritableKeyspace().EditIndexes().Put(definition->first, std::move(words));
+  call.reply.Ok();
+}
+
+// Terms are stored as they came, because only queries may depend on Unicode's tables.
+void FtSynupdate(Call& call) {
+  Schema schema;
+  const Definition* const definition =
+      FindToChange(call, call.Arg(1), schema, "Unknown index name");
+  if (definition == nullptr) return;
+  const Argv terms =
+      call.argv.subspan(resp::EqualsIgnoreCase(call.Arg(3), "SKIPINITIALSCAN") ? 4 : 3);
+  if (terms.empty()) return ReplyWrongArity(call.row(), call.reply);
+  DefinitionParts parts = DefinitionParts::Of(*definition->second);
+  std::vector<std::string> group{std::string(call.Arg(2).substr(0, kMaxSynonymBytes))};
+  auto old = std::ranges::find(parts.synonyms, group.front(), [](auto one) { return one.front(); });
+  if (old == parts.synonyms.end()) old = parts.synonyms.emplace(old, group);
+  size_t bytes = 0;
+  for (const std::string& word : parts.synonyms | std::views::join) bytes += word.size() + 1;
+  std::set<std::string_view> known(old->begin() + 1, old->end());
+  group.append_range(old->subspan(1));
+  for (const std::string_view term : terms) {
+    if (!known.insert(term).second) continue;
+    if ((bytes += term.size() + 1) > kMaxSynonymBytes)
+      return call.reply.Error("ERR an index has at most " + std::to_string(kMaxSynonymBytes) +
+                              " bytes of synonyms");
+    group.emplace_back(term);
+  }
+  if (!ReserveForDefinitions(call)) return;
+  *old = group;
+  if (std::vector<std::string> words = parts.Joined(); words != *definition->second)
+    call.WritableKeyspace().EditIndexes().Put(definition->first, std::move(words));
   call.reply.Ok();
 }
 
@@ -187,7 +221,11 @@ constexpr CommandRow kRows[] = {
               "search", "O(1). Each node then indexes the existing keys in the background."},
      .syntax =
          "index:string [ON <HASH | JSON>] [PREFIX count prefix [prefix ...]] [LANGUAGE language] "
-         "[SCORE score:double] [STOPWORDS count [word ...]] SCHEMA field [field ...]",
+         "[SCORE score:double] [STOPWORDS count [word ...]] SCHEMA field [AS name] "
+         "<TEXT | TAG | NUMERIC | GEO | VECTOR algorithm count argument [argument ...]> [WEIGHT "
+         "weight:double] "
+         "[NOSTEM] [SEPARATOR separator] [CASESENSITIVE] [INDEXEMPTY] [INDEXMISSING] [SORTABLE "
+         "[UNF]] [NOINDEX] [field ...]",
      .handler = Stamped<FtCreate>,
      .check = CheckCreate,
      .reach = Reach::kKnownWhenRun},
@@ -203,6 +241,19 @@ constexpr CommandRow kRows[] = {
               "O(1). Each node then builds the index again in the background."},
      .syntax = "index:string SCHEMA ADD field [field ...]",
      .handler = Stamped<FtAlter>,
+     .reach = Reach::kKnownWhenRun},
+    {.name = "ft.synupdate",
+     .opcode = Opcode::kFtSynupdate,
+     .level = kWiderSearchLevel,
+     .arity = -4,
+     .route = Route::kWrite,
+     .effect = Effect::kNone,
+     .flags = kWriteFlags | kFlagDenyOom,
+     .scope = Scope::kAllShards,
+     .docs = {"Adds terms to a group of synonyms.", "8.0.0", "search",
+              "O(N), for N synonyms of the index."},
+     .syntax = "index:string group:string [SKIPINITIALSCAN] term [term ...]",
+     .handler = Stamped<FtSynupdate>,
      .reach = Reach::kKnownWhenRun},
     {.name = "ft.dropindex",
      .opcode = Opcode::kFtDropindex,

@@ -27,6 +27,11 @@ bool LiesAhead(const LocalIndex& local, const Keyspace& keyspace, std::string_vi
          located.slot <= local.backfill->last_slot && !local.index->FindRow(key);
 }
 
+bool DifferOnlyInSynonyms(std::span<const std::string> a, std::span<const std::string> b) {
+  return !std::ranges::equal(a, b) &&
+         std::ranges::equal(DefinitionParts::Of(a).schema, DefinitionParts::Of(b).schema);
+}
+
 }  // namespace
 
 double LocalIndex::Progress() const {
@@ -67,18 +72,21 @@ void Engine::FollowDefinitions(Keyspace& keyspace) {
   const IndexDefinitions::ByName& definitions = keyspace.indexes().all();
   for (auto at = indexes_.begin(); at != indexes_.end();) {
     const auto definition = definitions.find(at->first);
-    const bool stays = definition != definitions.end() && definition->second == at->second.words;
+    const bool stays = definition != definitions.end() &&
+                       (definition->second == at->second.words ||
+                        DifferOnlyInSynonyms(*definition->second, *at->second.words));
     if (!stays) Drop(at->second);
     at = stays ? std::next(at) : indexes_.erase(at);
   }
   PrefixFilter prefixes;
   for (const auto& [name, words] : definitions) {
     LocalIndex& local = indexes_[name];
-    if (local.words == nullptr) {
-      local.words = words;
+    if (local.words != words) {
+      const bool is_new = std::exchange(local.words, words) == nullptr;
       if (Parsed<Schema> schema = ParseSchema(*words))
         local.schema = std::make_shared<Schema>(*std::move(schema));
-      Rebuild(local);
+      local.serial = ++serials_;
+      if (is_new) Rebuild(local);
     }
     if (local.schema == nullptr) continue;
     for (const std::string& prefix : local.schema->prefixes) prefixes.Add(prefix);

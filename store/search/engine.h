@@ -51,7 +51,7 @@ struct LocalIndex {
   std::shared_ptr<const Schema> schema;  // null: the definition is invalid
   std::unique_ptr<Index> index;          // null: there is no schema, or no memory
   std::optional<Backfill> backfill;
-  uint64_t serial = 0;  // changes with `index`
+  uint64_t serial = 0;  // changes with `index` and with `schema`
   Awaited awaited;
   uint64_t uses = 0;
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/search/expression.h"
 
+#include <array>
 #include <charconv>
 #include <cmath>
 #include <utility>
@@ -28,9 +29,6 @@ constexpr Operator kOperators[] = {
     {"+", Op::kAdd, 4},          {"-", Op::kSubtract, 4},
     {"*", Op::kMultiply, 5},     {"/", Op::kDivide, 5},
     {"%", Op::kModulo, 5},       {"^", Op::kPower, kUnaryPrecedence}};
-constexpr Operator kFunctions[] = {{"exists", Op::kExists}, {"upper", Op::kUpper},
-                                   {"lower", Op::kLower},   {"floor", Op::kFloor},
-                                   {"ceil", Op::kCeil},     {"abs", Op::kAbs}};
 
 class ExpressionParser {
  public:
@@ -44,8 +42,21 @@ class ExpressionParser {
       text_.Fail("an expression is nested at most " + std::to_string(kMaxQueryDepth) + " deep");
     if (text_.ok()) Operand();
     while (const Operator* const next = NextOperator(precedence)) {
-      Parse(next->precedence + (next->op == Op::kPower ? 0 : 1));
-      Add({next->op});
+      const auto second = [&] {
+        Parse(next->precedence + (next->op == Op::kPower ? 0 : 1));
+        Add({next->op <= Op::kAnd ? Op::kTruth : next->op});
+      };
+      const auto decided = [&] {
+        steps_.push_back(
+            {.op = Op::kConstant, .constant = Value::Number(next->op == Op::kOr ? 1 : 0)});
+      };
+      if (next->op == Op::kOr) {
+        Choose(decided, second);
+      } else if (next->op == Op::kAnd) {
+        Choose(second, decided);
+      } else {
+        second();
+      }
     }
     --depth_;
   }
@@ -68,7 +79,30 @@ class ExpressionParser {
     steps_.push_back(std::move(step));
   }
 
+  // Only one of the two branches runs, by the value before them.
+  void Choose(absl::FunctionRef<void()> if_true, absl::FunctionRef<void()> if_false) {
+    const size_t first = steps_.size();
+    steps_.push_back({Op::kSkipUnless});
+    if_true();
+    const size_t middle = steps_.size();
+    steps_.push_back({Op::kSkip});
+    if_false();
+    steps_[first].number = middle - first;
+    steps_[middle].number = steps_.size() - middle - 1;
+  }
+
+  void Case() {
+    const auto argument = [this](std::string_view before) {
+      text_.Expect(before);
+      Parse(0);
+    };
+    argument("(");
+    Choose([&] { argument(","); }, [&] { argument(","); });
+    text_.Expect(")");
+  }
+
   void Operand() {
+    text_.Take("+");
     const bool negates = text_.Take("-");
     if (negates || text_.Take("!")) {
       Parse(kUnaryPrecedence);
@@ -95,21 +129,36 @@ class ExpressionParser {
     const std::string_view rest = text_.rest();
     double number = 0;
     const auto [end, error] = std::from_chars(rest.data(), rest.data() + rest.size(), number);
-    if (error != std::errc()) return Function();
-    text_.Skip(static_cast<size_t>(end - rest.data()));
-    Add({.op = Op::kConstant, .constant = Value::Number(number)});
+    if (error != std::errc()) return Call();
+    const std::string digits(rest.data(), end);
+    text_.Skip(digits.size());
+    Add({.op = Op::kConstant,
+         .constant =
+             LargeIntegerIn(digits) ? Value::Text(digits).ToNumber() : Value::Number(number)});
   }
 
-  void Function() {
+  void Call() {
     const std::string name = text_.Word();
-    for (const Operator& function : kFunctions) {
-      if (!resp::EqualsIgnoreCase(name, function.token)) continue;
-      text_.Expect("(");
+    if (resp::EqualsIgnoreCase(name, "NULL"))
+      return Add({.op = Op::kConstant, .constant = Value::Null()});
+    if (resp::EqualsIgnoreCase(name, "case")) return Case();
+    const Function* const function = FindFunction(name);
+    if (function == nullptr) return text_.Fail("unknown or unsupported function " + Quoted(name));
+    text_.Expect("(");
+    size_t count = 0;
+    for (; text_.ok() && !text_.Take(")"); ++count) {
+      if (count > 0) text_.Expect(",");
       Parse(0);
-      text_.Expect(")");
-      return Add({function.op});
     }
-    text_.Fail("unknown or unsupported function " + Quoted(name));
+    if (count < function->least || count > function->most)
+      text_.Fail("wrong number of arguments for the function " + Quoted(name));
+    if (function->name == kMatchedTerms) {
+      const std::optional<size_t> column = find_(kWordsColumn);
+      if (!column) text_.Fail("matched_terms must come before GROUPBY");
+      Add({Op::kColumn, column.value_or(0)});
+      ++count;
+    }
+    Add({.op = Op::kCall, .number = count, .function = function});
   }
 
   QueryText& text_;
@@ -129,36 +178,44 @@ std::optional<double> NumberIn(const Value& value, Slice& slice) {
 }
 
 Value ApplyUnary(Op op, const Value& value, Slice& slice) {
-  if (op == Op::kNot) return OfBoolean(!IsTrue(value));
-  if (op == Op::kExists) return OfBoolean(value.exists());
-  if (op == Op::kUpper || op == Op::kLower) {
-    if (value.kind != Value::Kind::kText) return value;
-    std::string text = value.text;
-    op == Op::kUpper ? ToUpperCase(text) : ToLowerCase(text);
-    return Value::Text(std::move(text));
-  }
+  if (op != Op::kNegate) return OfBoolean(IsTrue(value) == (op == Op::kTruth));
   const std::optional<double> number = NumberIn(value, slice);
   if (!number) return {};
-  if (op == Op::kFloor) return Value::Number(std::floor(*number));
-  if (op == Op::kCeil) return Value::Number(std::ceil(*number));
-  return Value::Number(op == Op::kAbs ? std::abs(*number) : -*number);
+  if (!LargeIntegerIn(value.text)) return Value::Number(-*number);
+  const std::string_view digits = value.text;
+  return Value::Text((*number < 0 ? "" : "-") +
+                     std::string(digits.substr(digits.find_first_not_of("+-"))))
+      .ToNumber();
 }
 
-bool Holds(Op op, const Value& a, const Value& b) {
-  const bool as_numbers = a.kind != b.kind && a.AsNumber() && b.AsNumber();
-  if (!a.exists() || (a.kind != b.kind && !as_numbers)) return op == Op::kUnequal;
-  const int order = as_numbers ? Compare(Value::Number(*a.AsNumber()), Value::Number(*b.AsNumber()))
-                               : Compare(a, b);
-  if (order == 0) return op == Op::kEqual || op == Op::kLessOrEqual || op == Op::kGreaterOrEqual;
-  if (op == Op::kUnequal) return true;
-  return order < 0 ? op == Op::kLess || op == Op::kLessOrEqual
-                   : op == Op::kGreater || op == Op::kGreaterOrEqual;
+// Nothing: they have none.
+std::optional<int> OrderOf(const Value& a, const Value& b, Slice& slice) {
+  if (!a.exists() || !b.exists()) return std::nullopt;
+  if (a.kind != b.kind) {
+    const Value first = a.ToNumber();
+    const Value second = b.ToNumber();
+    return first.exists() && second.exists() ? std::optional(Compare(first, second)) : std::nullopt;
+  }
+  if ((a.second_is == Value::Second::kFolded) == (b.second_is == Value::Second::kFolded))
+    return Compare(a, b);
+  slice.work += WorkOfCase(a.second_is == Value::Second::kFolded ? b.text : a.text);
+  std::array both{a, b};
+  for (Value& one : both) one.IgnoreCase();
+  return Compare(both[0], both[1]);
+}
+
+bool Holds(Op op, const Value& a, const Value& b, Slice& slice) {
+  const std::optional<int> order = OrderOf(a, b, slice);
+  if (op == Op::kEqual || op == Op::kUnequal) return (order == 0) == (op == Op::kEqual);
+  if (!order && a.exists() && b.exists())
+    slice.Fail("ERR an expression compares a number with a value that is no number");
+  if (!order) return false;
+  if (*order == 0) return op == Op::kLessOrEqual || op == Op::kGreaterOrEqual;
+  return (*order < 0) == (op == Op::kLess || op == Op::kLessOrEqual);
 }
 
 Value ApplyBinary(Op op, const Value& left, const Value& right, Slice& slice) {
-  if (op == Op::kOr) return OfBoolean(IsTrue(left) || IsTrue(right));
-  if (op == Op::kAnd) return OfBoolean(IsTrue(left) && IsTrue(right));
-  if (op < Op::kAdd) return OfBoolean(Holds(op, left, right));
+  if (op < Op::kAdd) return OfBoolean(Holds(op, left, right, slice));
   const std::optional<double> a = NumberIn(left, slice);
   const std::optional<double> b = NumberIn(right, slice);
   if (!a || !b) return {};
@@ -182,11 +239,22 @@ Parsed<Expression> Expression::Parse(std::string_view text, const Parameters& pa
 }
 
 Value Expression::Evaluate(std::span<const Value> columns, Slice& slice) const {
+  const Work began_at = slice.work;
   std::vector<Value> stack;
   size_t bytes = 0;  // of all copies, which is more than the stack has at any time
-  for (const Step& step : steps_) {
+  for (size_t next = 0; next < steps_.size();) {
+    const Step& step = steps_[next++];
+    if (step.op == Op::kSkip || step.op == Op::kSkipUnless) {
+      if (step.op == Op::kSkip || !IsTrue(stack.back())) next += step.number;
+      if (step.op == Op::kSkipUnless) stack.pop_back();
+      continue;
+    }
     if (step.op <= Op::kColumn) {
-      stack.push_back(step.op == Op::kConstant ? step.constant : columns[step.column]);
+      stack.push_back(step.op == Op::kConstant ? step.constant : columns[step.number]);
+    } else if (step.op == Op::kCall) {
+      Value result = CallFunction(*step.function, std::span(stack).last(step.number), slice);
+      stack.resize(stack.size() - step.number);
+      stack.push_back(std::move(result));
     } else if (step.op < Op::kOr) {
       stack.back() = ApplyUnary(step.op, stack.back(), slice);
     } else {
@@ -195,15 +263,11 @@ Value Expression::Evaluate(std::span<const Value> columns, Slice& slice) const {
       stack.back() = ApplyBinary(step.op, stack.back(), right, slice);
     }
     bytes += stack.back().bytes();
-    if (!slice.HasRoomFor(bytes) || !slice.Allows(static_cast<Work>(bytes))) return {};
+    if (!slice.HasRoomFor(bytes) || !slice.Allows(slice.work - began_at + static_cast<Work>(bytes)))
+      return {};
   }
   slice.work += static_cast<Work>(bytes);
   return std::move(stack.back());
-}
-
-bool IsTrue(const Value& value) {
-  if (value.kind == Value::Kind::kNumber) return value.number != 0;
-  return !value.text.empty() || !value.list.empty();
 }
 
 }  // namespace kvorum::store::search

@@ -14,27 +14,29 @@
 #include <string_view>
 #include <vector>
 
+#include "store/search/functions.h"
 #include "store/search/query.h"
 #include "store/search/slice.h"
 #include "store/search/value.h"
 
 namespace kvorum::store::search {
 
+// The column from which matched_terms() reads.
+inline constexpr std::string_view kWordsColumn{"\0words", 6};
+
 class Expression {
  public:
   enum class Op : uint8_t {
     kConstant,
     kColumn,
+    kCall,
+    kSkip,
+    kSkipUnless,  // it takes a value, and skips if that is false
     // These have one operand.
+    kTruth,
     kNot,
-    kExists,
-    kUpper,
-    kLower,
     kNegate,
-    kFloor,
-    kCeil,
-    kAbs,
-    // These have two.
+    // These have two. The first two become skips.
     kOr,
     kAnd,
     kEqual,
@@ -52,8 +54,9 @@ class Expression {
   };
   struct Step {
     Op op;
-    size_t column = 0;
+    size_t number = 0;  // the column, the arguments of a call, or the steps to skip
     Value constant{};
+    const Function* function = nullptr;
   };
   using ColumnFinder = absl::FunctionRef<std::optional<size_t>(std::string_view name)>;
 
@@ -65,7 +68,5 @@ class Expression {
  private:
   std::vector<Step> steps_;
 };
-
-[[nodiscard]] bool IsTrue(const Value& value);
 
 }  // namespace kvorum::store::search

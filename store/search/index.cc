@@ -14,6 +14,12 @@ constexpr size_t kPostingBytes = 6;
 constexpr size_t kNumberBytes = sizeof(RowNumber) + 22;
 constexpr size_t kKeptScratchBytes = size_t{16} << 10;
 
+constexpr double kLengthUnits = 1 << 20;
+
+__uint128_t LengthInUnits(const Row& row) {
+  return static_cast<__uint128_t>(static_cast<double>(row.length) * kLengthUnits);
+}
+
 Name NameOfKey(std::string_view key) { return {XXH3_64bits(key.data(), key.size()), key}; }
 
 // With its entries in the trees.
@@ -44,6 +50,12 @@ Index::Index(std::shared_ptr<const Schema> schema)
     const bool has_codes = field.type == FieldType::kVector;
     vectors_.push_back(has_codes ? std::make_unique<VectorCodes>(field.vector) : nullptr);
   }
+}
+
+double Index::MeanLength() const {
+  return length_ == 0
+             ? 0
+             : static_cast<double>(length_) / kLengthUnits / static_cast<double>(documents_);
 }
 
 std::optional<RowId> Index::FindRow(std::string_view key) const {
@@ -77,6 +89,7 @@ bool Index::Update(std::string_view key, const Record* record, UnixMs now, size_
   by_key_.emplace(NameOfKey(row.key), id);
   SetDeadline(id, deadline);
   if (unfit) last_failure_ = {std::string(key.substr(0, kMaxNameBytes)), *unfit};
+  if (unfit && unfit->ExceedsLimit()) beyond_limit_.emplace(row.key, *unfit);
   if (!unfit && !Fill(id, most_bytes, work)) return false;
   row_bytes_ += BytesOfRow(row);
   if (source->work() > static_cast<Work>(kKeptScratchBytes / 8)) {
@@ -127,7 +140,7 @@ bool Index::Fill(RowId id, size_t most_bytes, Work& work) {
   row.terms = terms_;
   live_.Add(id);
   ++documents_;
-  words_ += row.words;
+  length_ += LengthInUnits(row);
   postings_ += row.postings;
   for (Watcher* const watcher : watchers_) watcher->RowAdded(id);
   return true;
@@ -141,13 +154,14 @@ bool Index::AddTexts(RowId id, FieldId field, size_t most_bytes, Work& work) {
     // The list of terms exists twice, and the first one doubles when it grows.
     return bytes() + terms_.size() * (3 * sizeof(TermId) + kPostingBytes) <= most_bytes;
   };
+  double words = 0;
   for (std::string_view text : values_[field].texts) {
     if (is_text) {
       word_.clear();
       if (text.empty() && spec.indexes_empty && !add()) return false;
-      while (NextWord(text, word_)) {
+      for (WordReader reader(text); reader.Next(word_);) {
         if (schema_->IsStopWord(word_)) continue;
-        ++rows_[id].words;
+        ++words;
         if (!add()) return false;
       }
       terms_.push_back(kNoId);
@@ -156,16 +170,19 @@ bool Index::AddTexts(RowId id, FieldId field, size_t most_bytes, Work& work) {
     for (size_t end = 0; end != std::string_view::npos; text.remove_prefix(end + 1)) {
       end = spec.separator ? text.find(*spec.separator) : std::string_view::npos;
       word_ = Trimmed(text.substr(0, end));
-      if (!spec.is_case_sensitive) ToLowerCase(word_);
+      spec.is_case_sensitive ? Compose(word_) : Fold(word_);
       if ((!word_.empty() || spec.indexes_empty) && !add()) return false;
     }
   }
+  rows_[id].length += static_cast<float>(words * spec.weight);
   return true;
 }
 
 void Index::AddTerm(RowId id, FieldId field, bool stems, Work& work) {
   const Dictionary::Posted posted = dictionary_.Post(field, word_, stems, id);
-  terms_.push_back(posted.id);
+  // A repeated tag counts once.
+  if (posted.is_new_row || schema_->fields[field].type == FieldType::kText)
+    terms_.push_back(posted.id);
   if (posted.is_new_row) ++rows_[id].postings;
   work += (posted.is_new_term ? 3 : 1) * kLookupWork + std::ssize(word_);
   if (!posted.is_new_term) return;
@@ -178,8 +195,10 @@ void Index::Remove(RowId id) {
     for (Watcher* const watcher : watchers_) watcher->RowRemoved(id);
     live_.Remove(id);
     Deduct(documents_, 1);
-    Deduct(words_, row.words);
+    length_ -= LengthInUnits(row);
     Deduct(postings_, row.postings);
+  } else {
+    beyond_limit_.erase(row.key);
   }
   for (const auto& codes : vectors_) {
     if (codes != nullptr && codes->Remove(id)) Deduct(vector_bytes_, codes->bytes_per_vector());
@@ -189,7 +208,7 @@ void Index::Remove(RowId id) {
   Deduct(row_bytes_, BytesOfRow(row));
   KV_CHECK(erased == 1 && documents_ <= by_key_.size());
   KV_CHECK(!by_key_.empty() ||
-           (row_bytes_ + vector_bytes_ + words_ + postings_ == 0 && deadlines_.empty()));
+           (row_bytes_ + vector_bytes_ + length_ + postings_ == 0 && deadlines_.empty()));
   garbage_bytes_ += BytesOfRow(row);
   removed_.push_back(id);
 }

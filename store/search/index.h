@@ -43,7 +43,7 @@ struct Row {
   std::vector<RowNumber> numbers;
   uint64_t fingerprint = 0;
   std::optional<UnixMs> deadline;  // the next one of the key or of a field
-  uint32_t words = 0;
+  float length = 0;                // its words, each counted with the weight of its field
   uint32_t postings = 0;
 };
 
@@ -111,7 +111,12 @@ class Index {
   [[nodiscard]] size_t documents() const { return documents_; }
   [[nodiscard]] size_t failures() const { return by_key_.size() - documents_; }
   [[nodiscard]] const std::optional<Failure>& last_failure() const { return last_failure_; }
-  [[nodiscard]] size_t words() const { return words_; }
+  // Of the unfit documents that exceed a limit, the one with the first key. Null: there is none.
+  [[nodiscard]] const std::pair<const std::string_view, Unfit>* FirstBeyondLimit() const {
+    return beyond_limit_.empty() ? nullptr : &*beyond_limit_.begin();
+  }
+  // Of the rows. 0: there is no word.
+  [[nodiscard]] double MeanLength() const;
   [[nodiscard]] size_t postings() const { return postings_; }
   // An estimate, without removed rows.
   [[nodiscard]] size_t bytes() const { return row_bytes_ + vector_bytes_ + dictionary_.bytes(); }
@@ -137,7 +142,8 @@ class Index {
   std::vector<Watcher*> watchers_;
   std::optional<Failure> last_failure_;
   size_t documents_ = 0;
-  size_t words_ = 0;
+  absl::btree_map<std::string_view, Unfit> beyond_limit_;
+  __uint128_t length_ = 0;  // of all rows, in fixed point, so that a removal leaves no trace
   size_t postings_ = 0;
   size_t row_bytes_ = 0;
   size_t vector_bytes_ = 0;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// FT.INFO, FT._LIST and FT.TAGVALS. Some clients read FT.INFO by position, so it has all entries of
-// Redis's, with 0 for what does not exist here.
+// FT.INFO, FT._LIST, FT.SYNDUMP and FT.TAGVALS. Some clients read FT.INFO by position, so it has
+// all entries of Redis's, with 0 for what does not exist here.
 #include <string>
 #include <vector>
 
@@ -23,7 +23,6 @@ class Entries {
     reply_.Simple(name);
     return reply_;
   }
-  // Clients expect a simple string, but that cannot hold a line break.
   void Text(std::string_view name, std::string_view text) { ReplyText(text, Add(name)); }
   void Count(std::string_view name, uint64_t count) {
     Add(name).Integer(static_cast<int64_t>(count));
@@ -36,10 +35,6 @@ class Entries {
     IsResp3(outer_) || flags == nullptr ? outer_.Map(count_)
                                         : outer_.Array(2 * count_ + flags->size());
     outer_.Append(reply_);
-  }
-
-  static void ReplyText(std::string_view text, resp::Reply& reply) {
-    text.find_first_of("\r\n") == std::string_view::npos ? reply.Simple(text) : reply.Bulk(text);
   }
 
  private:
@@ -93,7 +88,7 @@ void AddDefinition(const Schema& schema, Entries& info) {
   definition.Text("key_type", schema.is_json ? "JSON" : "HASH");
   resp::Reply& prefixes = definition.Add("prefixes");
   prefixes.Array(schema.prefixes.size());
-  for (const std::string& prefix : schema.prefixes) Entries::ReplyText(prefix, prefixes);
+  for (const std::string& prefix : schema.prefixes) ReplyText(prefix, prefixes);
   if (schema.language != Schema().language) definition.Text("default_language", schema.language);
   definition.Real("default_score", schema.score);
   definition.End();
@@ -213,7 +208,18 @@ void FtInfo(Call& call) {
 void FtList(Call& call) {
   const IndexDefinitions::ByName& all = call.keyspace().indexes().all();
   call.reply.Set(all.size());
-  for (const auto& [name, words] : all) Entries::ReplyText(name, call.reply);
+  for (const auto& [name, words] : all) ReplyText(name, call.reply);
+}
+
+void FtSyndump(Call& call) {
+  const std::shared_ptr<const Schema> schema = FindSchema(call, "Unknown index name");
+  if (schema == nullptr) return;
+  call.reply.Map(schema->groups_of.size());
+  for (const auto& [term, groups] : schema->groups_of) {
+    call.reply.Bulk(term);
+    call.reply.Array(groups.size());
+    for (const size_t group : groups) call.reply.Bulk(schema->synonyms[group].name);
+  }
 }
 
 class TagValuesJob final : public Job {
@@ -300,6 +306,17 @@ constexpr CommandRow kRows[] = {
      .scope = Scope::kAllShards,
      .docs = {"Lists the names of all indexes.", "8.0.0", "search", "O(N), for N indexes."},
      .handler = FtList},
+    {.name = "ft.syndump",
+     .level = kWiderSearchLevel,
+     .arity = 2,
+     .route = Route::kRead,
+     .flags = kReadFlags,
+     .scope = Scope::kAllShards,
+     .docs = {"Lists an index's synonyms with their groups.", "8.0.0", "search",
+              "O(N), for N synonyms."},
+     .syntax = "index:string",
+     .handler = FtSyndump,
+     .reach = Reach::kKnownWhenRun},
     {.name = "ft.tagvals",
      .level = kModulesLevel,
      .arity = 3,

@@ -16,6 +16,7 @@ inline constexpr size_t kMaxNameBytes = 1024;
 inline constexpr size_t kMaxFields = 1024;
 inline constexpr size_t kMaxPrefixes = 1024;
 inline constexpr size_t kMaxDefinitionBytes = size_t{64} << 10;
+inline constexpr size_t kMaxSynonymBytes = size_t{128} << 10;  // of one index
 inline constexpr size_t kMaxDimensions = 32'768;
 // Of the indexed values of one document. A number counts 8 bytes, also in a vector.
 inline constexpr size_t kMaxIndexedBytes = size_t{16} << 20;

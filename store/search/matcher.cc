@@ -2,17 +2,16 @@
 #include "store/search/matcher.h"
 
 #include <algorithm>
+#include <deque>
 #include <utility>
 
 #include "base/widest_vectors.h"
-#include "store/command/same_math.h"
+#include "store/search/patterns.h"
+#include "store/search/value.h"
 
 namespace kvorum::store::search {
 namespace {
 
-// The parameters k1 and b of BM25.
-constexpr double kSaturation = 1.2;
-constexpr double kLengthShare = 0.75;
 constexpr size_t kWideUnion = 8;  // operands
 
 uint32_t CountOf(TermId wanted, std::span<const TermId> terms) {
@@ -27,7 +26,7 @@ uint32_t CountOf(TermId wanted, std::span<const TermId> terms) {
 using WordPlaces = std::vector<std::pair<uint32_t, size_t>>;
 
 void ListWords(const Query& query, const Condition& condition, size_t place, WordPlaces& words) {
-  if (condition.op == Condition::Op::kTerms && query.terms[condition.clause].is_word)
+  if (condition.op == Condition::Op::kTerms && query.terms[condition.clause].is_word())
     words.emplace_back(condition.clause, place);
   if (condition.op != Condition::Op::kAnd && condition.op != Condition::Op::kOr) return;
   for (const Condition& operand : condition.operands) ListWords(query, operand, place, words);
@@ -63,24 +62,44 @@ class Stretch {
   bool is_ordered_;
 };
 
+bool HasInARow(std::string_view text, const std::vector<TermPattern>& wanted) {
+  std::deque<std::string> last;
+  WordReader reader(text);
+  for (std::string word; reader.Next(word);) {
+    last.push_back(word);
+    if (last.size() > wanted.size()) last.pop_front();
+    if (std::ranges::equal(last, wanted, HasPattern)) return true;
+  }
+  return false;
+}
+
+// With no further word byte at an end that is one.
+bool HasLiteral(std::string text, std::string_view literal) {
+  Fold(text);
+  const auto joins = [&text](size_t at, char end) {
+    return at < text.size() && IsWordByte(end) && IsWordByte(text[at]) &&
+           static_cast<unsigned char>(text[at]) < 0x80;
+  };
+  for (size_t at = text.find(literal); at != std::string::npos; at = text.find(literal, at + 1)) {
+    if (!joins(at - 1, literal.front()) && !joins(at + literal.size(), literal.back())) return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 Matcher::Matcher(const Index& index, const Query& query, const Expansion& expansion, bool scores)
-    : index_(index),
-      query_(query),
-      expansion_(expansion),
-      scores_(scores),
-      occurrences_(query.terms.size()) {
+    : index_(index), query_(query), expansion_(expansion), occurrences_(query.terms.size()) {
   for (const VectorClause& clause : query.vectors) probes_.emplace_back(clause.vector);
   FindWideUnions(query.root);
-  if (!scores) return;
-  const auto documents = static_cast<double>(index.documents());
-  if (index.words() > 0) mean_words_ = static_cast<double>(index.words()) / documents;
-  for (size_t clause = 0; clause < query.terms.size(); ++clause) {
-    const double with_it =
-        std::min(static_cast<double>(expansion.found(clause).postings), documents);
-    rarity_.push_back(SameLog(1 + (documents - with_it + 0.5) / (with_it + 0.5)));
-  }
+  if (scores) scorer_.emplace(index, query, expansion);
+}
+
+bool Matcher::Seeks(TermId term) const {
+  const Expansion::Uses* const uses = expansion_.UsesOf(term);
+  return uses != nullptr && std::ranges::any_of(uses->clauses, [this](uint32_t clause) {
+           return query_.terms[clause].is_word() && !query_.terms[clause].is_negated;
+         });
 }
 
 void Matcher::FindWideUnions(const Condition& condition) {
@@ -97,15 +116,13 @@ std::optional<double> Matcher::Test(RowId id, Slice& slice) {
   if (query_.nearest && !index_.vectors(query_.vectors[query_.nearest->clause].field).Has(id))
     return std::nullopt;
   if (query_.keys && !query_.keys->contains(index_.row(id).key)) return std::nullopt;
-  if (query_.root.op == Condition::Op::kAll) return 0;
+  if (query_.root.op == Condition::Op::kAll && !scorer_) return 0;
   row_ = id;
   began_at_ = slice.work;
   slice.work += kMissWork;
   if (!query_.terms.empty()) CountTerms(slice);
   const std::optional<double> score = Evaluate(query_.root, slice);
-  if (!score) return std::nullopt;
-  // Nested weights can overflow, and NaN has no order.
-  return *score == 0 || index_.schema().score == 0 ? 0 : *score * index_.schema().score;
+  return score && scorer_ ? scorer_->Finish(*score, index_.row(id), slice) : score;
 }
 
 void Matcher::CountTerms(Slice& slice) {
@@ -114,11 +131,16 @@ void Matcher::CountTerms(Slice& slice) {
   const std::vector<TermId>& terms = index_.row(row_).terms;
   slice.work += std::ssize(terms);
   const auto add = [&](const Expansion::Uses& uses, uint32_t times) {
-    slice.work += 10 + 2 * std::ssize(uses.clauses);
-    for (const uint32_t clause : uses.clauses) {
+    slice.work += 10 + 2 * (std::ssize(uses.clauses) + std::ssize(uses.scored));
+    const auto count = [&](uint32_t clause) -> Occurrences& {
       Occurrences& seen = occurrences_[clause];
-      if (seen.test != tests_) present_.push_back(clause);
-      seen = {tests_, (seen.test == tests_ ? seen.weight : 0) + times * uses.weight};
+      if (seen.test != tests_) seen = {.test = tests_};
+      seen.weight += times * uses.weight;
+      return seen;
+    };
+    for (const uint32_t clause : uses.scored) count(clause);
+    for (const uint32_t clause : uses.clauses) {
+      if (!std::exchange(count(clause).matches, true)) present_.push_back(clause);
     }
   };
   // One pass with vector instructions costs as much as looking up a few terms.
@@ -141,21 +163,18 @@ void Matcher::CountTerms(Slice& slice) {
   if (!wide_unions_.empty()) std::ranges::sort(present_);
 }
 
-double Matcher::ScoreOf(size_t clause) const {
-  if (!scores_ || !query_.terms[clause].is_word) return 0;
-  const double count = occurrences_[clause].weight;
-  const double length = 1 - kLengthShare + kLengthShare * index_.row(row_).words / mean_words_;
-  return rarity_[clause] * count * (kSaturation + 1) / (count + kSaturation * length);
-}
-
 std::optional<double> Matcher::Evaluate(const Condition& condition, Slice& slice) {
   slice.work += 5;
   const auto if_true = [](bool holds) { return holds ? std::optional(0.0) : std::nullopt; };
   std::optional<double> score;
   switch (condition.op) {
     case Condition::Op::kAll:
+      score = scorer_ ? scorer_->OfAll(index_.row(row_)) : 0;
+      break;
     case Condition::Op::kNothing:
-      return if_true(condition.op == Condition::Op::kAll);
+      return std::nullopt;
+    case Condition::Op::kSpelling:
+      return if_true(HasSpelling(query_.spellings[condition.clause], slice));
     case Condition::Op::kNot:
       return if_true(!Evaluate(condition.operands.front(), slice));
     case Condition::Op::kRange:
@@ -164,10 +183,12 @@ std::optional<double> Matcher::Evaluate(const Condition& condition, Slice& slice
     case Condition::Op::kVector:
       return if_true(DistanceOf(row_, condition.clause, slice).has_value());
     case Condition::Op::kOptional:
-      score = scores_ ? Evaluate(condition.operands.front(), slice).value_or(0) : 0;
+      score = scorer_ ? Evaluate(condition.operands.front(), slice).value_or(0) : 0;
       break;
     case Condition::Op::kTerms:
-      if (occurrences_[condition.clause].test == tests_) score = ScoreOf(condition.clause);
+      if (const Occurrences& seen = occurrences_[condition.clause];
+          seen.test == tests_ && seen.matches)
+        score = scorer_ ? scorer_->OfClause(condition.clause, seen.weight, index_.row(row_)) : 0;
       break;
     case Condition::Op::kAnd:
     case Condition::Op::kOr:
@@ -186,8 +207,9 @@ std::optional<double> Matcher::Join(const Condition& condition, Slice& slice) {
   for (const Condition& operand : condition.operands) {
     const std::optional<double> score = Evaluate(operand, slice);
     if ((!score && needs_all) || !slice.Allows(slice.work - began_at_)) return std::nullopt;
-    if (score) sum = sum.value_or(0) + *score;
-    if (score && !needs_all && !scores_) break;
+    if (!score) continue;
+    if (!needs_all && !scorer_) return 0;
+    sum = needs_all ? sum.value_or(0) + *score : scorer_->OfEither(sum.value_or(0), *score);
   }
   const bool are_apart = needs_all && condition.proximity.is_set() && !AreClose(condition, slice);
   return are_apart ? std::nullopt : sum;
@@ -200,7 +222,7 @@ std::optional<double> Matcher::JoinPresent(const Condition& any, Slice& slice) {
     slice.work += kMissWork / 2;
     for (const Condition& operand :
          std::ranges::equal_range(any.operands, size_t{*clause}, {}, &Condition::clause))
-      sum = sum.value_or(0) + Evaluate(operand, slice).value_or(0);
+      sum = scorer_ ? scorer_->OfEither(sum.value_or(0), Evaluate(operand, slice).value_or(0)) : 0;
   }
   return sum;
 }
@@ -216,7 +238,42 @@ bool Matcher::HasNumberIn(const Condition& condition, Slice& slice) const {
       slice.work += kMissWork;
       value = Distance(condition.centre, Position{value, numbers[++i].value});
     }
-    if (value >= condition.low && value <= condition.high) return true;
+    if (value < condition.low || value > condition.high) continue;
+    const bool is_at_bound = value == condition.low || value == condition.high;
+    if (is_at_bound && !is_circle && std::abs(value) >= kLeastLargeInteger)
+      return HasExactNumberIn(condition, slice);
+    return true;
+  }
+  return false;
+}
+
+bool Matcher::HasExactNumberIn(const Condition& range, Slice& slice) const {
+  const auto& [low, high] = query_.ranges[range.clause];
+  Source source = slice.SourceOf(index_.schema(), index_.row(row_).key);
+  const std::vector<std::string> all = source.DigitsOf(index_.schema().fields[range.field]);
+  slice.work += source.work();
+  return std::ranges::any_of(all, [&](const std::string& digits) {
+    const double rounded = resp::ParseDouble(digits).value_or(0);
+    const long double exact = LargeIntegerIn(digits).value_or(rounded);
+    if (low.integer && (low.is_excluded ? exact <= low.integer : exact < low.integer)) return false;
+    if (high.integer && (high.is_excluded ? exact >= high.integer : exact > high.integer))
+      return false;
+    return rounded >= range.low && rounded <= range.high;
+  });
+}
+
+bool Matcher::HasSpelling(const Spelling& spelling, Slice& slice) {
+  constexpr Work kByteWork = 4;
+  Source source = slice.SourceOf(index_.schema(), index_.row(row_).key);
+  for (const FieldId field : *spelling.fields) {
+    KV_CHECK(source.Read(index_.schema().fields[field], values_).empty());
+    for (const std::string_view text : values_.texts) {
+      slice.work += kMissWork + std::ssize(text) * (kByteWork + std::ssize(spelling.literal) / 8);
+      if (!slice.Allows(slice.work - began_at_)) return false;
+      if (spelling.words.empty() ? HasLiteral(std::string(text), spelling.literal)
+                                 : HasInARow(text, spelling.words))
+        return true;
+    }
   }
   return false;
 }

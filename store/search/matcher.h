@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "store/search/expansion.h"
+#include "store/search/scorer.h"
 
 namespace kvorum::store::search {
 
@@ -29,12 +30,15 @@ class Matcher {
   std::optional<double> DistanceOf(RowId id, size_t clause, Slice& slice, double most = HUGE_VAL);
   // Has a bit for each row of a group whose vector is certainly beyond this distance of KNN.
   uint32_t AreBeyond(double most, std::span<const RowId> rows, Slice& slice) const;
+  // Whether the query looks for this term as a word, and not only to exclude it.
+  [[nodiscard]] bool Seeks(TermId term) const;
 
  private:
   // How often a clause occurs in the row that is being tested.
   struct Occurrences {
-    uint64_t test = 0;  // the other field is outdated unless this is `tests_`
+    uint64_t test = 0;  // the other fields are outdated unless this is `tests_`
     double weight = 0;
+    bool matches = false;  // in one of the clause's own fields
   };
 
   void CountTerms(Slice& slice);
@@ -42,16 +46,15 @@ class Matcher {
   std::optional<double> Join(const Condition& condition, Slice& slice);
   std::optional<double> JoinPresent(const Condition& any, Slice& slice);
   void FindWideUnions(const Condition& condition);
-  [[nodiscard]] double ScoreOf(size_t clause) const;
   [[nodiscard]] bool HasNumberIn(const Condition& condition, Slice& slice) const;
+  [[nodiscard]] bool HasExactNumberIn(const Condition& range, Slice& slice) const;
+  [[nodiscard]] bool HasSpelling(const Spelling& spelling, Slice& slice);
   [[nodiscard]] bool AreClose(const Condition& conjunction, Slice& slice) const;
 
   const Index& index_;
   const Query& query_;
   const Expansion& expansion_;
-  bool scores_;
-  std::vector<double> rarity_;  // by term clause
-  double mean_words_ = 1;
+  std::optional<Scorer> scorer_;
   std::vector<VectorProbe> probes_;  // by vector clause
   std::vector<Occurrences> occurrences_;
   std::vector<uint32_t> present_;  // the term clauses in the row that is being tested

@@ -76,17 +76,27 @@ CheckedIndex CheckedIndexOf(std::string_view part) {
   return {std::string(in.String()), std::to_string(definition)};
 }
 
-// Only reducers make lists, and those run after the merge.
 void PutValue(std::string& out, const Value& value) {
   PutU8(out, static_cast<uint8_t>(value.kind));
   if (value.kind == Value::Kind::kNumber) PutU64(out, std::bit_cast<uint64_t>(value.number));
-  if (value.exists()) PutString(out, value.text);
+  if (value.kind == Value::Kind::kList) {
+    std::string texts;
+    for (const Value& element : value.list) PutString(texts, element.text);
+    PutString(out, texts);
+  } else if (value.exists()) {
+    PutString(out, value.text);
+  }
 }
 
 Value GetValue(Reader& in) {
   Value value{.kind = std::min(static_cast<Value::Kind>(in.U8()), Value::Kind::kMissing)};
   if (value.kind == Value::Kind::kNumber) value.number = std::bit_cast<double>(in.U64());
-  if (value.exists()) value.text = in.String();
+  if (value.kind == Value::Kind::kList) {
+    for (Reader texts(in.String()); texts.ok() && texts.remaining() > 0;)
+      value.list.push_back(Value::Text(std::string(texts.String())));
+  } else if (value.exists()) {
+    value.text = in.String();
+  }
   return value;
 }
 

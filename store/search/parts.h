@@ -36,6 +36,7 @@ struct Form {
 // Whether the parts were made with this shard's present definition of the request's index.
 [[nodiscard]] bool HasDefinitionOf(const Call& call, Argv parts);
 
+// A list must have only texts.
 void PutValue(std::string& out, const Value& value);
 [[nodiscard]] Value GetValue(Reader& in);
 void PutTuple(std::string& out, const Tuple& tuple);

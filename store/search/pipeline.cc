@@ -5,6 +5,8 @@
 #include <map>
 #include <ranges>
 
+#include "store/search/parts.h"
+
 namespace kvorum::store::search {
 namespace {
 
@@ -22,9 +24,7 @@ std::string DefaultNameOf(const PipelineStep& reducer) {
   return name;
 }
 
-}  // namespace
-
-std::optional<PipelineStep> TakePipelineStep(Arguments& in) {
+std::optional<PipelineStep> TakeOneStep(Arguments& in) {
   const auto named = [&in](PipelineStep step) {
     if (in.Take("AS")) step.name = in.Next();
     return step;
@@ -41,31 +41,84 @@ std::optional<PipelineStep> TakePipelineStep(Arguments& in) {
     return named({StepKind::kReduce, in.List(kMaxColumns), function});
   }
   if (in.Take("SORTBY")) {
-    PipelineStep step{StepKind::kSort, in.List(2 * kMaxColumns)};
-    if (in.Take("MAX")) step.count = in.Number(0, INT64_MAX);
+    PipelineStep step{StepKind::kArrange, in.List(2 * kMaxColumns)};
+    if (const size_t most = in.Take("MAX") ? in.Number(0, INT64_MAX) : 0; most != 0)
+      step.count = most;
     return step;
   }
   if (!in.Take("LIMIT")) return std::nullopt;
-  return PipelineStep{.kind = StepKind::kLimit,
+  return PipelineStep{.kind = StepKind::kArrange,
                       .offset = in.Number(0, INT64_MAX),
                       .count = in.Number(0, INT64_MAX)};
 }
 
+void AddArrangement(PipelineStep step, bool is_limit, std::vector<PipelineStep>& steps) {
+  const auto earlier = std::ranges::find_last_if(steps, [](const PipelineStep& one) {
+                         return one.kind == StepKind::kArrange || one.kind == StepKind::kGroup ||
+                                one.kind == StepKind::kFilter;
+                       }).begin();
+  if (earlier == steps.end() || earlier->kind != StepKind::kArrange ||
+      (!is_limit && !earlier->words.empty()))
+    return steps.push_back(step);
+  if (is_limit) {
+    step.words = earlier->words;
+    *earlier = step;
+    return;
+  }
+  // The sort stays behind the steps that compute its keys.
+  step.offset = earlier->offset;
+  if (!step.count) step.count = earlier->count;
+  steps.erase(earlier);
+  steps.push_back(step);
+}
+
+}  // namespace
+
+bool TakePipelineStep(Arguments& in, std::vector<PipelineStep>& steps) {
+  const bool is_limit = Arguments(in).Take("LIMIT");
+  const std::optional<PipelineStep> step = TakeOneStep(in);
+  if (!step) return false;
+  step->kind == StepKind::kArrange ? AddArrangement(*step, is_limit, steps)
+                                   : steps.push_back(*step);
+  if (steps.size() > kMaxStages)
+    in.Fail("an aggregation has at most " + std::to_string(kMaxStages) + " steps");
+  return true;
+}
+
+void ReplyColumns(const Tuple& tuple, const std::vector<std::string>& columns, resp::Reply& reply) {
+  const auto is_shown = [&](size_t i) {
+    return !tuple.values[i].is_missing() && columns[i] != kWordsColumn;
+  };
+  const auto is_other = [&](const auto& other) {
+    return !std::ranges::contains(columns, other.first);
+  };
+  auto shown = std::views::iota(size_t{0}, tuple.values.size()) | std::views::filter(is_shown);
+  auto others = tuple.others | std::views::filter(is_other);
+  reply.Map(static_cast<size_t>(std::ranges::distance(shown) + std::ranges::distance(others)));
+  for (const size_t i : shown) {
+    reply.Bulk(columns[i]);
+    ReplyValue(tuple.values[i], reply);
+  }
+  for (const auto& [name, text] : others) {
+    reply.Bulk(name);
+    reply.Bulk(text);
+  }
+}
+
 class Pipeline::Compiler {
  public:
-  Compiler(Pipeline& pipeline, const Schema& schema, const Query& query,
-           const Parameters& parameters)
-      : pipeline_(pipeline),
-        columns_(pipeline.columns_),
-        schema_(schema),
-        query_(query),
-        parameters_(parameters) {}
+  Compiler(Pipeline& pipeline, const Input& input)
+      : pipeline_(pipeline), columns_(pipeline.columns_), input_(input) {}
 
-  Parsed<> Compile(std::span<const PipelineStep> steps, bool adds_scores) {
-    for (const VectorClause& clause : query_.vectors) {
+  Parsed<> Compile(std::span<const PipelineStep> steps) {
+    for (const VectorClause& clause : input_.query.vectors) {
       if (!clause.name.empty()) ColumnOf(clause.name);
     }
-    if (adds_scores) AddLoad({.kind = Property::Kind::kScore, .name = std::string(kScoreProperty)});
+    for (const Property& property : input_.loaded) {
+      if (by_name_.contains(property.name))
+        Fail("the property " + Quoted(property.name) + " appears twice");
+      AddLoad(property);
+    }
     while (!steps.empty() && error_.empty()) {
       size_t used = 1;
       while (steps[0].kind == StepKind::kGroup && used < steps.size() &&
@@ -75,6 +128,7 @@ class Pipeline::Compiler {
       steps = steps.subspan(used);
     }
     if (!error_.empty()) return std::unexpected(error_);
+    if (input_.normalizes_score) AddNormalization();
     return {};
   }
 
@@ -93,16 +147,50 @@ class Pipeline::Compiler {
 
   size_t AddLoad(Property property) {
     const size_t column = AddColumn(property.name);
-    pipeline_.loads_.emplace_back(std::move(property), column);
+    const Schema& schema = input_.schema;
+    const Field* const field =
+        property.kind == Property::Kind::kField ? &schema.fields[property.number] : nullptr;
+    const bool is_stored = field != nullptr || property.kind == Property::Kind::kOther;
+    pipeline_.loads_.emplace_back(
+        Loaded{.property = std::move(property),
+               .ignores_case = field != nullptr && field->is_sortable && !field->sorts_raw &&
+                               field->type <= FieldType::kTag,
+               .is_array = is_stored && schema.is_json && input_.options.dialect >= 3},
+        column);
     pipeline_.loaded_columns_ = columns_.size();
     return column;
+  }
+
+  Property PropertyOf(std::string_view name) {
+    if (name == kWordsColumn) return {.kind = Property::Kind::kWords, .name = std::string(name)};
+    if (name == kScoreProperty && input_.has_score)
+      return {.kind = Property::Kind::kScore, .name = std::string(name)};
+    return FindProperty(name, input_.schema, input_.query, error_);
+  }
+
+  void AddNormalization() {
+    std::vector<size_t> scores;
+    for (const auto& [loaded, column] : pipeline_.loads_) {
+      if (loaded.property.kind == Property::Kind::kScore) scores.push_back(column);
+    }
+    pipeline_.stages_.insert(pipeline_.stages_.begin(), {MakeNormalize(std::move(scores)), 0});
+  }
+
+  void NeedElements(size_t column) {
+    for (auto& [loaded, its_column] : pipeline_.loads_) {
+      if (its_column != column || loaded.is_array ||
+          loaded.property.kind != Property::Kind::kField ||
+          input_.schema.fields[loaded.property.number].type == FieldType::kVector)
+        continue;
+      loaded.needs_elements = pipeline_.loads_elements_ = true;
+    }
   }
 
   // Until the first GROUPBY, a property of the schema is loaded when it is named.
   std::optional<size_t> FindColumn(std::string_view name) {
     if (const auto found = by_name_.find(name); found != by_name_.end()) return found->second;
     if (is_grouped_) return std::nullopt;
-    Property property = FindProperty(name, schema_, query_, error_);
+    Property property = PropertyOf(name);
     if (property.kind == Property::Kind::kOther && !pipeline_.loads_all_) return std::nullopt;
     return AddLoad(std::move(property));
   }
@@ -125,8 +213,8 @@ class Pipeline::Compiler {
       case StepKind::kApply:
       case StepKind::kFilter: {
         Parsed<Expression> expression = Expression::Parse(
-            step.text, parameters_, [this](std::string_view name) { return FindColumn(name); },
-            expression_parts_);
+            step.text, input_.options.parameters,
+            [this](std::string_view name) { return FindColumn(name); }, expression_parts_);
         if (!expression) return Fail(expression.error());
         if (step.kind == StepKind::kFilter) return AddStage(MakeFilter(*std::move(expression)));
         return AddStage(
@@ -136,15 +224,22 @@ class Pipeline::Compiler {
         return AddGroup(step, reducers);
       case StepKind::kReduce:
         return Fail("REDUCE must follow GROUPBY");
-      case StepKind::kSort: {
-        Arguments in(step.words);
-        std::vector<SortKey> keys;
-        while (in.HasMore()) keys.push_back(TakeSortKey(in));
-        return AddStage(MakeSort(std::move(keys), step.count));
-      }
-      case StepKind::kLimit:
-        return AddStage(MakeLimit(step.offset, step.count));
+      case StepKind::kArrange:
+        return AddArrange(step);
     }
+  }
+
+  void AddArrange(const PipelineStep& step) {
+    Arguments in(step.words);
+    std::vector<SortKey> keys;
+    while (in.HasMore()) keys.push_back(TakeSortKey(in));
+    const size_t first = pipeline_.stages_.size();
+    if (!keys.empty())
+      AddStage(MakeSort(std::move(keys),
+                        step.count ? std::max<size_t>(step.offset + *step.count, 1) : 0));
+    if (!step.count) return;
+    AddStage(MakeLimit(step.offset, *step.count));
+    pipeline_.stages_[first].pages = true;
   }
 
   void AddLoads(const PipelineStep& step) {
@@ -152,7 +247,7 @@ class Pipeline::Compiler {
     pipeline_.loads_all_ |= step.kind == StepKind::kLoadAll;
     Arguments in(step.words);
     while (in.HasMore()) {
-      Property property = FindProperty(WithoutAt(in.Next()), schema_, query_, error_);
+      Property property = PropertyOf(WithoutAt(in.Next()));
       if (in.Take("AS")) property.name = in.Next();
       if (!by_name_.contains(property.name)) AddLoad(std::move(property));
     }
@@ -164,19 +259,22 @@ class Pipeline::Compiler {
   }
 
   Reducer ReducerOf(const PipelineStep& step) {
-    const auto* const name = std::ranges::find_if(kReducerNames, [&step](std::string_view known) {
-      return resp::EqualsIgnoreCase(known, step.text);
-    });
-    if (name == std::end(kReducerNames)) {
+    using Takes = ReducerType::Takes;
+    Reducer reducer{FindReducerType(step.text)};
+    if (reducer.type == nullptr) {
       Fail("unknown or unsupported reducer " + Quoted(step.text));
       return {};
     }
-    Reducer reducer{static_cast<Reducer::Kind>(name - std::begin(kReducerNames)), 0, std::nullopt};
+    const Takes takes = reducer.type->takes;
     Arguments in(step.words);
-    const std::string_view property = reducer.kind == Reducer::Kind::kCount ? "" : in.Next();
-    if (reducer.kind == Reducer::Kind::kFirstValue && in.Take("BY")) reducer.by = TakeSortKey(in);
+    const std::string_view property = takes == Takes::kNothing ? "" : in.Next();
+    if (takes == Takes::kOrder && in.Take("BY")) reducer.by = TakeSortKey(in);
+    if (takes == Takes::kSize) reducer.number = static_cast<double>(in.Number(0, kMaxResults));
+    if (takes == Takes::kShare) reducer.number = in.Real(0, 1);
+    // The resolution of Redis's estimate.
+    if (takes == Takes::kShare && in.HasMore()) in.Number(1, INT64_MAX);
     if (in.HasMore() || !in.ok()) Fail("wrong arguments for the reducer " + Quoted(step.text));
-    if (reducer.kind != Reducer::Kind::kCount) reducer.column = ColumnOf(property);
+    if (takes != Takes::kNothing) reducer.column = ColumnOf(property);
     return reducer;
   }
 
@@ -186,6 +284,7 @@ class Pipeline::Compiler {
     std::vector<std::string> names;
     for (const std::string_view name : step.words) {
       keys.push_back(ColumnOf(name));
+      if (!is_grouped_ && input_.schema.is_json) NeedElements(keys.back());
       names.emplace_back(WithoutAt(name));
     }
     for (const PipelineStep& reducer : steps) {
@@ -205,29 +304,37 @@ class Pipeline::Compiler {
   Pipeline& pipeline_;
   std::vector<std::string>& columns_;
   std::map<std::string, size_t, std::less<>> by_name_;  // the places in `columns_`
-  const Schema& schema_;
-  const Query& query_;
-  const Parameters& parameters_;
+  const Input& input_;
   size_t expression_parts_ = 0;
   bool is_grouped_ = false;
   std::string error_;
 };
 
-Parsed<> Pipeline::Compile(std::span<const PipelineStep> steps, const Schema& schema,
-                           const Query& query, const Parameters& parameters, bool adds_scores) {
-  return Compiler(*this, schema, query, parameters).Compile(steps, adds_scores);
+Parsed<> Pipeline::Compile(std::span<const PipelineStep> steps, const Input& input) {
+  return Compiler(*this, input).Compile(steps);
 }
 
 Tuple Pipeline::Load(Loader& loader, Slice& slice) const {
   Tuple tuple;
   tuple.values.resize(loaded_columns_);
   size_t bytes = 0;
-  for (const auto& [property, column] : loads_) {
-    tuple.values[column] = loader.Load(property);
+  for (const auto& [loaded, column] : loads_) {
+    tuple.values[column] = loader.Load(loaded.property);
     bytes += tuple.values[column].bytes();
+    if (loaded.needs_elements && !tuple.values[column].is_missing()) {
+      const std::vector<Value> elements =
+          loader.Elements(static_cast<FieldId>(loaded.property.number));
+      if (elements.size() != 1 || Compare(elements.front(), tuple.values[column]) != 0) {
+        std::string& encoded = tuple.others.emplace_back(std::to_string(column), "").second;
+        for (const Value& element : elements) PutValue(encoded, element);
+        bytes += encoded.size();
+      }
+    }
     if (!slice.HasRoomFor(bytes)) return tuple;
   }
-  if (loads_all_ && slice.HasRoomFor(bytes + loader.CountOfAll() * sizeof(tuple.others.front()))) {
+  // GROUPBY would drop these.
+  if (loads_all_ && !loads_elements_ &&
+      slice.HasRoomFor(bytes + loader.CountOfAll() * sizeof(tuple.others.front()))) {
     tuple.others.reserve(loader.CountOfAll());
     loader.LoadAll([&tuple](std::string_view name, std::string_view value) {
       tuple.others.emplace_back(name, value);
@@ -236,12 +343,40 @@ Tuple Pipeline::Load(Loader& loader, Slice& slice) const {
   return tuple;
 }
 
+void Pipeline::SetScores(std::span<const Value> scores, Tuple& tuple) const {
+  for (const auto& [loaded, column] : loads_) {
+    if (loaded.property.kind == Property::Kind::kScore)
+      tuple.values[column] = scores[loaded.property.number];
+  }
+}
+
+void Pipeline::Interpret(Tuple& tuple, Slice& slice) const {
+  constexpr Work kByteWork = 5;
+  for (const auto& [loaded, column] : loads_) {
+    if (!loaded.ignores_case && !loaded.is_array) continue;
+    Value& value = tuple.values[column];
+    slice.work +=
+        kMissWork + (loaded.is_array ? kByteWork * std::ssize(value.text) : WorkOfCase(value.text));
+    loaded.is_array ? UnwrapArray(value) : value.IgnoreCase();
+  }
+  if (!loads_elements_) return;
+  for (const auto& [name, encoded] : std::exchange(tuple.others, {})) {
+    const std::optional<uint64_t> column = resp::ParseUnsigned(name);
+    if (!column || *column >= tuple.values.size()) continue;
+    Value& value = tuple.values[*column];
+    for (Reader in(encoded); in.ok() && in.remaining() > 0;) value.list.push_back(GetValue(in));
+    if (value.list.empty()) value.list.push_back(Value::Null());
+    slice.work += kMissWork * std::ssize(value.list);
+  }
+}
+
 bool Pipeline::Advance(absl::FunctionRef<std::optional<Tuple>()> input, Slice& slice) {
   while (source_ <= stages_.size()) {
     if (slice.IsOver() || !slice.HasRoomFor(bytes())) return false;
     if (!passing_) {
       stage_ = source_;
       passing_ = source_ == 0 ? input() : Counted(source_ - 1, &Stage::Flush);
+      if (passing_ && source_ == 0) Interpret(*passing_, slice);
       slice.work += kMissWork * static_cast<Work>(1 + (passing_ ? passing_->values.size() : 0));
       if (!passing_) ++source_;
     } else if (stage_ == stages_.size()) {
@@ -261,7 +396,7 @@ bool Pipeline::Advance(absl::FunctionRef<std::optional<Tuple>()> input, Slice& s
 
 size_t Pipeline::total() const {
   for (const Planned& planned : stages_ | std::views::reverse) {
-    if (planned.stage->pages()) return planned.taken;
+    if (planned.pages) return planned.taken;
   }
   return tuples_.all().size();
 }

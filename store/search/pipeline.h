@@ -24,27 +24,43 @@ namespace kvorum::store::search {
 
 // A step with its arguments. Steps are compiled after the query, whose options may follow them.
 struct PipelineStep {
-  enum class Kind : uint8_t { kLoad, kLoadAll, kApply, kFilter, kGroup, kReduce, kSort, kLimit };
+  enum class Kind : uint8_t { kLoad, kLoadAll, kApply, kFilter, kGroup, kReduce, kArrange };
 
   Kind kind;
-  Argv words{};
+  Argv words{};                            // for kArrange, those of SORTBY
   std::string_view text{};                 // an expression, or the name of a reducer
   std::optional<std::string_view> name{};  // after AS
   size_t offset = 0;
-  size_t count = 0;
+  std::optional<size_t> count{};
 };
-// Nothing: the next argument begins no step.
-[[nodiscard]] std::optional<PipelineStep> TakePipelineStep(Arguments& in);
+// False: the next argument begins no step. As in Redis, a SORTBY and the LIMITs around it become
+// one step, which sorts first. But that reaches across neither GROUPBY nor FILTER.
+bool TakePipelineStep(Arguments& in, std::vector<PipelineStep>& steps);
+
+// The columns that have a value, as a map.
+void ReplyColumns(const Tuple& tuple, const std::vector<std::string>& columns, resp::Reply& reply);
 
 class Pipeline {
  public:
+  struct Input {
+    const Schema& schema;
+    const Query& query;
+    const QueryOptions& options;
+    std::vector<Property> loaded{};  // before any step
+    bool has_score = false;          // steps may name __score
+    bool normalizes_score = false;
+  };
   // An error has no code.
-  [[nodiscard]] Parsed<> Compile(std::span<const PipelineStep> steps, const Schema& schema,
-                                 const Query& query, const Parameters& parameters,
-                                 bool adds_scores);
+  [[nodiscard]] Parsed<> Compile(std::span<const PipelineStep> steps, const Input& input);
 
+  // The result has only what store/search/parts.h keeps of a tuple.
   [[nodiscard]] Tuple Load(Loader& loader, Slice& slice) const;
+  // Replaces the loaded scores, by their numbers.
+  void SetScores(std::span<const Value> scores, Tuple& tuple) const;
   [[nodiscard]] size_t loaded_columns() const { return loaded_columns_; }
+  [[nodiscard]] bool loads_elements() const { return loads_elements_; }
+  // For a merge in which a shard of the previous release has sent none.
+  void IgnoreElements() { loads_elements_ = false; }
   // The output, once Advance was true.
   [[nodiscard]] Tuples& tuples() { return tuples_; }
   // Takes tuples from `input`, until that has none left. True: all stages have run.
@@ -62,7 +78,17 @@ class Pipeline {
     std::unique_ptr<Stage> stage;
     size_t columns;  // of its input, and of what it sets
     size_t taken = 0;
+    bool pages = false;  // its input is what LIMIT or MAX cut
   };
+  struct Loaded {
+    Property property;
+    bool ignores_case = false;
+    bool is_array = false;        // of JSON matches
+    bool needs_elements = false;  // it is a JSON field by which the first GROUPBY groups
+  };
+
+  // Completes a tuple of Load.
+  void Interpret(Tuple& tuple, Slice& slice) const;
 
   // Calls a function of this stage, and counts the change in what the stage holds.
   template <class Function>
@@ -74,7 +100,8 @@ class Pipeline {
     return result;
   }
 
-  std::vector<std::pair<Property, size_t>> loads_;  // with the column
+  std::vector<std::pair<Loaded, size_t>> loads_;  // with the column
+  bool loads_elements_ = false;
   bool loads_all_ = false;
   size_t loaded_columns_ = 0;
   std::vector<Planned> stages_;

@@ -1,10 +1,44 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/search/property.h"
 
+#include <set>
+
+#include "store/json/parser.h"
 #include "store/json/printer.h"
 #include "store/search/arguments.h"
 
 namespace kvorum::store::search {
+namespace {
+
+// A container, and the digits of a number, are printed by the caller.
+Value ScalarOf(json::Node node) {
+  if (node.kind() == json::Kind::kNull) return Value::Null();
+  if (node.kind() == json::Kind::kBoolean)
+    return Value::Number(node.tag() == json::Tag::kTrue ? 1 : 0);
+  if (node.kind() == json::Kind::kNumber) return Value::Number(node.AsDouble());
+  return Value::Text(node.is_container() ? "" : std::string(node.text()));
+}
+
+bool NeedsPrinting(json::Node node) {
+  return node.is_container() || node.kind() == json::Kind::kNumber;
+}
+
+}  // namespace
+
+void UnwrapArray(Value& value) {
+  std::string packed;
+  if (value.kind != Value::Kind::kText || !json::Parse(value.text, packed)) return;
+  json::Child first{.node = json::Node(packed.data())};
+  // The match may be an array itself.
+  for (int depth = 0; depth < 2 && first.node.kind() == json::Kind::kArray; ++depth) {
+    if (!json::Children(first.node).Next(first)) return;
+  }
+  Value inner = ScalarOf(first.node);
+  if (NeedsPrinting(first.node)) json::Printer(first.node).PrintUpTo(SIZE_MAX, inner.text);
+  inner.second_is = Value::Second::kArray;
+  inner.second = std::move(value.text);
+  value = std::move(inner);
+}
 
 Property FindProperty(std::string_view name, const Schema& schema, const Query& query,
                       std::string& error) {
@@ -38,6 +72,8 @@ Value Loader::Load(const Property& property) {
       return Value::Text(index_.row(id_).key);
     case Property::Kind::kScore:
       return Value::Number(score_);
+    case Property::Kind::kWords:
+      return FoundWords();
     case Property::Kind::kDistance: {
       const std::optional<double> distance = matcher_.DistanceOf(id_, property.number, slice_);
       return distance ? Value::Number(*distance) : Value();
@@ -64,11 +100,61 @@ Value Loader::SortValue(const Property& property) {
     const std::vector<RowNumber>& numbers = index_.row(id_).numbers;
     const auto first = std::ranges::find(numbers, property.number, &RowNumber::field);
     slice_.work += first - numbers.begin();
-    return first == numbers.end() ? Value() : Value::Number(first->value);
+    if (first == numbers.end()) return {};
+    if (std::abs(first->value) < kLeastLargeInteger) return Value::Number(first->value);
+    Source fresh = slice_.SourceOf(index_.schema(), index_.row(id_).key);
+    std::vector<std::string> digits = fresh.DigitsOf(field);
+    slice_.work += fresh.work();
+    return digits.empty() ? Value() : Value::Text(std::move(digits.front())).ToNumber();
   }
   Value value = LoadStored(field.identifier, field.path, /*as_arrays=*/false);
-  if (field.is_sortable && !field.sorts_raw) ToLowerCase(value.text);
+  if (field.is_sortable && !field.sorts_raw) Fold(value.text);
   return value.exists() ? Value::Text(value.AsText()) : Value();
+}
+
+std::vector<Value> Loader::Elements(FieldId field) {
+  std::set<Value, WholeValueLess> distinct;
+  size_t bytes = 0;
+  // With its own count of steps, which a fit document does not exceed.
+  Source fresh = slice_.SourceOf(index_.schema(), index_.row(id_).key);
+  fresh.ForEachElement(index_.schema().fields[field], [&](json::Node node) {
+    slice_.work += kLookupWork;
+    if (slice_.HasRoomFor(bytes)) bytes += distinct.insert(ValueOf(node)).first->bytes();
+  });
+  slice_.work += fresh.work();
+  return {distinct.begin(), distinct.end()};
+}
+
+bool Loader::IsJsonContainer(const Property& property) {
+  if (!index_.schema().is_json) return false;
+  const bool is_field = property.kind == Property::Kind::kField;
+  Source fresh = slice_.SourceOf(index_.schema(), index_.row(id_).key);
+  const auto matches =
+      fresh.Find(is_field ? index_.schema().fields[property.number].path : property.path);
+  slice_.work += fresh.work();
+  return matches && !matches->empty() && matches->front().node.is_container();
+}
+
+Value Loader::FoundWords() {
+  std::set<std::string_view> distinct;
+  const std::vector<TermId>& terms = index_.row(id_).terms;
+  for (const TermId term : terms) {
+    if (matcher_.Seeks(term)) distinct.insert(index_.dictionary().At(term)->text);
+  }
+  slice_.work += 10 * std::ssize(terms) + kLookupWork * std::ssize(distinct);
+  Value words{.kind = Value::Kind::kList};
+  for (const std::string_view word : distinct) words.list.push_back(Value::Text(std::string(word)));
+  return words;
+}
+
+Value Loader::ValueOf(json::Node node) {
+  if (node.kind() == json::Kind::kString) {
+    slice_.work += std::ssize(node.text()) / 4;
+    if (!slice_.HasRoomFor(node.text().size())) return {};
+  }
+  Value value = ScalarOf(node);
+  if (NeedsPrinting(node)) Print(node, value.text);
+  return value;
 }
 
 void Loader::Print(json::Node node, std::string& out) {
@@ -91,23 +177,11 @@ Value Loader::LoadStored(std::string_view identifier, const json::Path& path, bo
   slice_.work += source().work() - before;
   if (!matches) slice_.Fail("ERR the paths take too much work for one document");
   if (!matches || matches->empty()) return {};
+  if (!as_arrays) return ValueOf(matches->front().node);
   std::string text;
-  if (as_arrays) {
-    for (size_t i = 0; i < matches->size() && slice_.error.empty(); ++i)
-      Print((*matches)[i].node, text += i == 0 ? '[' : ',');
-    return Value::Text(std::move(text) + ']');
-  }
-  const json::Node node = matches->front().node;
-  if (node.kind() == json::Kind::kNull) return Value::Null();
-  if (node.kind() == json::Kind::kBoolean)
-    return Value::Number(node.tag() == json::Tag::kTrue ? 1 : 0);
-  if (node.kind() == json::Kind::kString) {
-    slice_.work += std::ssize(node.text()) / 4;
-    return slice_.HasRoomFor(node.text().size()) ? Value::Text(std::string(node.text())) : Value();
-  }
-  Print(node, text);
-  if (node.kind() != json::Kind::kNumber) return Value::Text(std::move(text));
-  return {.kind = Value::Kind::kNumber, .number = node.AsDouble(), .text = std::move(text)};
+  for (size_t i = 0; i < matches->size() && slice_.error.empty(); ++i)
+    Print((*matches)[i].node, text += i == 0 ? '[' : ',');
+  return Value::Text(std::move(text) + ']');
 }
 
 void Loader::LoadAll(absl::FunctionRef<void(std::string_view, std::string_view)> visit) {

@@ -16,7 +16,8 @@ namespace kvorum::store::search {
 struct Property {
   enum class Kind : uint8_t {
     kKey,
-    kScore,
+    kScore,     // `number` is 0, or names one of the further scores of FT.HYBRID
+    kWords,     // those that the query has found
     kDistance,  // of the vector clause `number`
     kField,     // the schema's field `number`
     kOther,     // a field or a path outside the schema
@@ -37,6 +38,9 @@ inline constexpr std::string_view kScoreProperty = "__score";
 [[nodiscard]] Property FindProperty(std::string_view name, const Schema& schema, const Query& query,
                                     std::string& error);
 
+// Turns the text of an array of matches into its first element, which keeps that text for replies.
+void UnwrapArray(Value& value);
+
 // Loads the properties of one live row. Valid during one slice.
 class Loader {
  public:
@@ -52,6 +56,9 @@ class Loader {
   Value Load(const Property& property);
   // A field's first number or text, and the text in lower case if the field is sorted so.
   Value SortValue(const Property& property);
+  // The distinct matches of a JSON field, with an array's elements in its place.
+  std::vector<Value> Elements(FieldId field);
+  [[nodiscard]] bool IsJsonContainer(const Property& property);
   // All fields of a hash, or the whole JSON document under the name "$".
   void LoadAll(absl::FunctionRef<void(std::string_view name, std::string_view value)> visit);
   // The most visits of LoadAll.
@@ -60,6 +67,8 @@ class Loader {
  private:
   Source& source();
   Value LoadStored(std::string_view identifier, const json::Path& path, bool as_arrays);
+  Value FoundWords();
+  Value ValueOf(json::Node node);
   void Print(json::Node node, std::string& out);
 
   const Index& index_;

@@ -8,7 +8,8 @@
 //   unary   = ('-' | '~') unary | primary  unary   = ('-' | '~') all | word+ | primary
 //   primary = '@' fields ':' unary | ...   primary = '@' fields ':' either | ...
 //
-// Other punctuation only separates words. A part that consists of stop words is left out.
+// Other punctuation only separates words. A part that consists of stop words is left out, but a
+// field's clause then matches nothing.
 #include <utility>
 
 #include "store/search/clause_parser.h"
@@ -57,7 +58,8 @@ class QueryParser {
     if (options_.proximity.is_set()) SetProximity(root);
     Joined filtered(Condition::Op::kAnd);
     filtered.Add(std::move(root));
-    for (const NumericFilter& filter : options_.filters) filtered.Add(clauses_.Filter(filter));
+    for (const FieldFilter& filter : options_.filters) filtered.Add(clauses_.Filter(filter));
+    if (options_.similarity) filtered.Add(clauses_.Similar(*options_.similarity));
     if (!text_.ok()) return std::unexpected(text_.error());
     return *filtered.Take();
   }
@@ -66,10 +68,12 @@ class QueryParser {
   // Skips separators. True: no further operand follows.
   bool IsAtEnd() {
     constexpr std::string_view kSyntax = "()|-~@*{}[]:;";
-    for (; !text_.rest().empty() && !clauses_.IsAtWord(); text_.Skip(1)) {
+    while (!text_.rest().empty() && !clauses_.IsAtWord()) {
       const std::string_view rest = text_.rest();
       if (rest.starts_with("=>") || rest.front() == ')' || rest.front() == '|') return true;
-      if (IsWordByte(rest.front()) || kSyntax.find(rest.front()) != std::string_view::npos) break;
+      const size_t space = SpaceBytesAt(rest);
+      if (space == 0 && (IsWordByte(rest.front()) || kSyntax.contains(rest.front()))) break;
+      text_.Skip(std::max<size_t>(space, 1));
     }
     return text_.rest().empty();
   }
@@ -102,7 +106,9 @@ class QueryParser {
     const bool negates = text_.TakeHere("-");
     if (negates || text_.TakeHere("~")) {
       clauses_.Count(1);
+      clauses_.is_negated ^= negates;
       Part operand = is_old_ ? All(fields) : Unary(fields);
+      clauses_.is_negated ^= negates;
       if (operand) part = {.op = negates ? Condition::Op::kNot : Condition::Op::kOptional};
       if (operand) part->operands.push_back(std::move(*operand));
     } else {
@@ -155,9 +161,12 @@ class QueryParser {
     text_.Expect(":");
     if (names.size() == 1 && text_.Take("{")) return clauses_.Tags(names.front());
     if (names.size() == 1 && text_.Take("[")) return clauses_.Bracket(names.front());
-    const std::vector<std::string_view> views(names.begin(), names.end());
-    const FieldSet fields = clauses_.TextFields(views);
-    return is_old_ ? Either(fields) : Unary(fields);
+    const FieldSet fields = clauses_.NamedTextFields(names);
+    const bool is_bare = !IsAtEnd() && clauses_.IsAtWord();
+    Part part = is_old_ ? Either(fields) : Unary(fields);
+    // In "@title:the beatles", the field passes to the next word.
+    while (!part && is_bare && !IsAtEnd() && clauses_.IsAtWord()) part = Unary(fields);
+    return std::move(part).value_or(Condition());
   }
 
   void SetProximity(Condition& condition) {
@@ -172,12 +181,31 @@ class QueryParser {
   size_t depth_ = 0;
 };
 
+bool UsesParameter(std::string_view text, const Parameters& parameters) {
+  for (QueryText in(text, parameters); !parameters.empty() && !in.rest().empty();) {
+    in.Until("$");
+    in.Skip(1);
+    std::string_view rest = in.rest();
+    if (parameters.contains(TakeRun(rest))) return true;
+    in.Skip(in.rest().size() - rest.size());
+  }
+  return false;
+}
+
 }  // namespace
 
 Parsed<Query> ParseQuery(std::string_view text, const Schema& schema, const QueryOptions& options) {
   if (text.size() > kMaxQueryBytes)
     return std::unexpected("a query has at most " + std::to_string(kMaxQueryBytes) + " bytes");
+  // Dialect 1 would search for the parameter's name.
+  if (options.dialect == 1 && UsesParameter(text, options.parameters)) {
+    if (options.names_dialect) return std::unexpected("parameters need DIALECT 2 or higher");
+    QueryOptions newer = options;
+    newer.dialect = 2;
+    return ParseQuery(text, schema, newer);
+  }
   Query query;
+  query.scoring = options.scoring;
   if (options.keys) {
     query.keys.emplace();
     for (const std::string_view key : *options.keys) query.keys->emplace(key);

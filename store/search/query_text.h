@@ -22,6 +22,9 @@ class QueryText {
 
   [[nodiscard]] std::string_view rest() const { return rest_; }
   void Skip(size_t bytes) { rest_.remove_prefix(std::min(bytes, rest_.size())); }
+  [[nodiscard]] bool FollowsWord() const {
+    return !rest_.empty() && rest_.size() < size_ && IsWordByte(*(rest_.data() - 1));
+  }
   void SkipSpace() {
     while (!rest_.empty() && IsSpace(rest_.front())) Skip(1);
   }
@@ -40,8 +43,7 @@ class QueryText {
   }
   // It must not be empty.
   std::string Word() {
-    std::string word;
-    TakeWord(rest_, word);
+    std::string word = Unescaped(TakeRun(rest_));
     if (word.empty()) FailHere();
     return word;
   }
@@ -81,14 +83,5 @@ class QueryText {
   const Parameters& parameters_;
   std::string error_;
 };
-
-inline std::string Unescaped(std::string_view text) {
-  std::string plain;
-  for (size_t i = 0; i < text.size(); ++i) {
-    if (text[i] == '\\' && i + 1 < text.size()) ++i;
-    plain.push_back(text[i]);
-  }
-  return plain;
-}
 
 }  // namespace kvorum::store::search

@@ -9,13 +9,24 @@
 namespace kvorum::store::search {
 namespace {
 
-constexpr std::string_view kScorers[] = {"TFIDF",        "TFIDF.DOCNORM", "BM25",   "BM25STD",
-                                         "BM25STD.NORM", "BM25STD.TANH",  "DISMAX", "DOCSCORE"};
+// Null: the error was written.
+Engine::ByName::value_type* IfReadable(Call& call, Engine::ByName::value_type& found) {
+  const Schema* const schema = found.second.schema.get();
+  if (schema == nullptr) call.reply.Error("ERR the definition of this index is invalid");
+  return schema != nullptr && MayUsePrefixes(call, schema->prefixes, /*writes=*/false) ? &found
+                                                                                       : nullptr;
+}
+
+Engine::ByName::value_type* FindLocal(const Call& call) {
+  const auto* const definition = call.keyspace().indexes().Find(call.Arg(1));
+  return definition == nullptr ? nullptr : &*call.context().search->all().find(definition->first);
+}
 
 class Run final : public SlicedRead {
  public:
-  Run(const Call& call, bool may_wait)
+  Run(const Call& call, std::string_view missing, bool may_wait)
       : began_at_(call.display_now()),
+        missing_(missing),
         may_wait_(may_wait),
         memory_(call.context().search->query_memory()) {}
 
@@ -24,6 +35,7 @@ class Run final : public SlicedRead {
     const bool runs = memory_.MayRun();
     Slice slice{.database = call.Db(),
                 .now = call.now(),
+                .began_at = began_at_,
                 .most_bytes = memory_.most_bytes(),
                 .most_work = most_work};
     const size_t begin = call.reply.size();
@@ -77,6 +89,12 @@ class Run final : public SlicedRead {
       if (first != nullptr && call.keyspace().expires() &&
           *first->deadline <= std::min(began_at_, call.display_now()))
         return Needs::kEntry;
+      // Redis would have it among the results.
+      if (const auto* const beyond = local->index->FirstBeyondLimit()) {
+        slice.Fail("ERR the index cannot hold the document " + Quoted(beyond->first) +
+                   ", because " + std::string(beyond->second.why) + ": change or delete it");
+        return Needs::kNothing;
+      }
     }
     return job_->Finish(call, slice) ? Needs::kNothing : Needs::kSlice;
   }
@@ -84,9 +102,7 @@ class Run final : public SlicedRead {
   // Null: the slice has an error, or the reply was written.
   LocalIndex* Bind(Call& call, const Form& form, absl::FunctionRef<std::unique_ptr<Job>()> make,
                    Slice& slice) {
-    // Programs compare this text.
-    auto* const found = FindToRead(
-        call, form, std::string(call.Arg(1).substr(0, kErrorEchoBytes)) + ": no such index");
+    auto* const found = FindToRead(call, form, missing_.empty() ? NoSuchIndex(call) : missing_);
     if (found == nullptr) return nullptr;
     LocalIndex& local = found->second;
     if (local.index == nullptr && form.parts.empty()) {
@@ -96,6 +112,8 @@ class Run final : public SlicedRead {
       serial_ = local.serial;
       job_ = make();
       job_->makes_part = form.makes_part;
+      // With several shards, the client's node has added its default.
+      if (!form.makes_part && form.parts.empty()) job_->options.dialect = DefaultDialect(call);
       if (const Parsed<> prepared = job_->Prepare(form.request, local.schema, slice); !prepared)
         slice.Fail("ERR " + prepared.error());
     }
@@ -103,6 +121,7 @@ class Run final : public SlicedRead {
   }
 
   UnixMs began_at_;
+  std::string_view missing_;
   bool may_wait_;
   size_t timeout_ms_ = 0;
   Admission memory_;
@@ -111,9 +130,10 @@ class Run final : public SlicedRead {
 };
 
 // In a transaction. No later step sees the reply, so nodes may differ.
-void RunWithoutPause(Call& call, absl::FunctionRef<std::unique_ptr<Job>()> make) {
+void RunWithoutPause(Call& call, absl::FunctionRef<std::unique_ptr<Job>()> make,
+                     std::string_view missing) {
   constexpr Work kParts = 4;
-  Run run(call, /*may_wait=*/false);
+  Run run(call, missing, /*may_wait=*/false);
   SlicedRead::Needs needs = SlicedRead::Needs::kSlice;
   for (Work part = 0; part < kParts && needs == SlicedRead::Needs::kSlice; ++part)
     needs = run.Continue(call, make, kMaxUnslicedWork / kParts);
@@ -126,21 +146,26 @@ void RunWithoutPause(Call& call, absl::FunctionRef<std::unique_ptr<Job>()> make)
 
 }  // namespace
 
-Parsed<> Job::ReserveAndParse(Argv argv, const Schema& schema, const QueryOptions& options,
-                              Query& query, Slice& slice) {
-  constexpr size_t kTermBytes = 400;
+bool QueryReader::Reserve(Argv words, Slice& slice) {
   constexpr size_t kKeyBytes = 64;
-  request_bytes = std::min(WeightOf(argv[2]), kMaxQueryTerms * kTermBytes);
-  for (const std::string_view word : argv.subspan(3)) request_bytes += WeightOf(word);
+  for (const std::string_view word : words) request_bytes += WeightOf(word);
   // These are not parsed.
   for (const auto& [name, value] : options.parameters) request_bytes -= WeightOf(value);
   for (const std::string_view key : options.keys.value_or(Argv()))
     request_bytes -= WeightOf(key) - key.size() - kKeyBytes;
-  if (!slice.HasRoomFor(request_bytes)) return {};
-  Parsed<Query> parsed = ParseQuery(argv[2], schema, options);
+  return slice.HasRoomFor(request_bytes);
+}
+
+Parsed<> QueryReader::Parse(std::string_view text, const Schema& schema, Query& query,
+                            Slice& slice) {
+  constexpr size_t kTermBytes = 500;
+  const size_t expected = std::min(WeightOf(text), kMaxQueryTerms * kTermBytes);
+  if (!slice.HasRoomFor(request_bytes + expected)) return {};
+  Parsed<Query> parsed = ParseQuery(text, schema, options);
   if (!parsed) return std::unexpected(parsed.error());
   query = *std::move(parsed);
-  // Each use of a parameter is a copy.
+  // Parameters and synonyms can make it larger.
+  request_bytes += std::max(expected, query.terms.size() * kTermBytes);
   for (const TermClause& clause : query.terms) {
     for (const TermPattern& pattern : clause.patterns) request_bytes += 2 * pattern.text.size();
   }
@@ -149,21 +174,19 @@ Parsed<> Job::ReserveAndParse(Argv argv, const Schema& schema, const QueryOption
   return {};
 }
 
-void RunJob(Call& call, absl::FunctionRef<std::unique_ptr<Job>()> make) {
+void RunJob(Call& call, absl::FunctionRef<std::unique_ptr<Job>()> make, std::string_view missing) {
   if (!call.reply.wanted()) return;
   Engine& engine = *call.context().search;
   engine.Follow(call.context().keyspace);
   std::unique_ptr<SlicedRead>* const read = call.context().sliced;
-  if (read == nullptr) return RunWithoutPause(call, make);
-  if (*read == nullptr) *read = std::make_unique<Run>(call, /*may_wait=*/true);
+  if (read == nullptr) return RunWithoutPause(call, make, missing);
+  if (*read == nullptr) *read = std::make_unique<Run>(call, missing, /*may_wait=*/true);
   (*read)->needs = static_cast<Run&>(**read).Continue(call, make, engine.slice_work);
 }
 
 Engine::ByName::value_type* FindToRead(Call& call, const Form& form, std::string_view missing) {
   if (!IsInDatabaseZero(call)) return nullptr;
-  const auto* const definition = call.keyspace().indexes().Find(call.Arg(1));
-  auto* const found =
-      definition == nullptr ? nullptr : &*call.context().search->all().find(definition->first);
+  auto* const found = FindLocal(call);
   if (call.group().IsSharded() && !form.makes_part && form.parts.empty()) {
     call.reply.Error(call.is_inner() ? kErrShardsInTransaction : kErrPartsDiffer);
   } else if (!form.parts.empty() && !HasDefinitionOf(call, form.parts)) {
@@ -171,12 +194,26 @@ Engine::ByName::value_type* FindToRead(Call& call, const Form& form, std::string
   } else if (found == nullptr) {
     // The definition may be on its way here, so only the merge can tell that there is none.
     form.makes_part ? PartWriter(call).Reply(call.reply) : call.reply.Error(missing);
-  } else if (found->second.schema == nullptr) {
-    call.reply.Error("ERR the definition of this index is invalid");
-  } else if (MayUsePrefixes(call, found->second.schema->prefixes, /*writes=*/false)) {
-    return found;
+  } else {
+    return IfReadable(call, *found);
   }
   return nullptr;
+}
+
+std::shared_ptr<const Schema> FindSchema(Call& call, std::string_view missing) {
+  if (!call.reply.wanted() || !IsInDatabaseZero(call)) return nullptr;
+  call.context().search->Follow(call.context().keyspace);
+  auto* const found = FindLocal(call);
+  if (found == nullptr) call.reply.Error(missing);
+  return found != nullptr && IfReadable(call, *found) != nullptr ? found->second.schema : nullptr;
+}
+
+std::string NoSuchIndex(const Call& call) {
+  return std::string(call.Arg(1).substr(0, kErrorEchoBytes)) + ": no such index";
+}
+
+size_t DefaultDialect(const Call& call) {
+  return static_cast<size_t>(call.setting(Setting::kSearchDefaultDialect));
 }
 
 bool IsInDatabaseZero(Call& call) {
@@ -193,7 +230,7 @@ bool MayUsePrefixes(Call& call, const std::vector<std::string>& prefixes, bool w
   return false;
 }
 
-bool TakeQueryOption(Arguments& in, const Schema& schema, QueryOptions& options, Job& job) {
+bool QueryReader::TakeQueryOption(Arguments& in, const Schema& schema) {
   constexpr size_t kLastDialect = 4;
   if (in.Take("PARAMS")) {
     const Argv words = in.List(2 * kMaxQueryTerms);
@@ -201,10 +238,11 @@ bool TakeQueryOption(Arguments& in, const Schema& schema, QueryOptions& options,
     for (size_t i = 0; i + 1 < words.size(); i += 2) options.parameters[words[i]] = words[i + 1];
   } else if (in.Take("DIALECT")) {
     options.dialect = in.Number(1, kLastDialect);
+    options.names_dialect = true;
   } else if (in.Take("VERBATIM")) {
     options.is_verbatim = true;
   } else if (in.Take("TIMEOUT")) {
-    job.timeout_ms = in.Number(0, INT64_MAX);
+    timeout_ms = in.Number(0, INT64_MAX);
   } else if (in.Take("SLOP")) {
     options.proximity.slop = in.Number(0, UINT32_MAX);
   } else if (in.Take("INORDER")) {
@@ -213,8 +251,25 @@ bool TakeQueryOption(Arguments& in, const Schema& schema, QueryOptions& options,
     if (!resp::EqualsIgnoreCase(in.Next(), schema.language))
       in.Fail("a query must have the LANGUAGE of its index");
   } else if (in.Take("SCORER")) {
-    if (std::ranges::none_of(kScorers, [&in](std::string_view name) { return in.Take(name); }))
-      in.Fail("no such scorer " + Quoted(in.Next()));
+    const auto* const name =
+        std::ranges::find_if(kScoringNames, [&in](std::string_view one) { return in.Take(one); });
+    if (name == std::end(kScoringNames)) in.RefuseNext("scorer");
+    if (in.ok()) options.scoring = static_cast<Scoring>(name - std::begin(kScoringNames));
+  } else {
+    return false;
+  }
+  return true;
+}
+
+bool QueryReader::TakeFilterOption(Arguments& in) {
+  if (in.Take("INKEYS")) {
+    options.keys = in.List(kMaxQueryTerms);
+  } else if (in.Take("INFIELDS")) {
+    options.fields = in.List(kMaxFields);
+  } else if (in.Take("FILTER")) {
+    options.filters.push_back({in.Next(), in.Next(2)});
+  } else if (in.Take("GEOFILTER")) {
+    options.filters.push_back({in.Next(), in.Next(4)});
   } else {
     return false;
   }

@@ -14,7 +14,7 @@ Scan::Scan(Index& index, const Query& query, bool scores, Collector& collector)
       query_(query),
       scores_(scores),
       collector_(collector),
-      expansion_(index, query) {
+      expansion_(index, query, scores) {
   index.Watch(*this);
 }
 
@@ -113,8 +113,6 @@ size_t Scan::bytes() const {
          is_added_.bytes() + added_.size() * sizeof(RowId);
 }
 
-bool NeedsExactCounts(const Query& query, bool scores) {
-  return scores && std::ranges::any_of(query.terms, &TermClause::is_word);
-}
+bool NeedsExactCounts(const Query& query, bool scores) { return scores && !query.terms.empty(); }
 
 }  // namespace kvorum::store::search

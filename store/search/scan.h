@@ -41,6 +41,7 @@ class Scan final : private Index::Watcher {
   [[nodiscard]] size_t matches() const { return matches_; }
   // Once Advance was true.
   [[nodiscard]] Matcher& matcher() { return *matcher_; }
+  [[nodiscard]] const Expansion& expansion() const { return expansion_; }
   [[nodiscard]] size_t bytes() const;
 
  private:

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "store/keyspace/index_definitions.h"
 #include "store/search/arguments.h"
 #include "store/search/limits.h"
 #include "store/search/words.h"
@@ -34,7 +35,7 @@ std::optional<size_t> TakeOneOf(Arguments& in, std::span<const std::string_view>
 template <class Enum>
 Enum TakeChoice(Arguments& in, std::span<const std::string_view> names, std::string_view what) {
   const std::optional<size_t> choice = TakeOneOf(in, names);
-  if (!choice) in.Fail("unknown or unsupported " + std::string(what) + " " + Quoted(in.Next()));
+  if (!choice) in.RefuseNext(what);
   return static_cast<Enum>(choice.value_or(0));
 }
 
@@ -76,7 +77,7 @@ bool TakeFieldOption(Arguments& in, Field& field) {
   } else if (is_text && in.Take("NOSTEM")) {
     field.stems = false;
   } else if (is_text && in.Take("PHONETIC")) {
-    in.Fail("phonetic matching is not supported");
+    in.Fail("phonetic matching is not supported: Kvorum lacks it");
   } else if (is_tag && in.Take("SEPARATOR")) {
     const std::string_view separator = in.Next();
     if (separator.size() != 1) in.Fail("SEPARATOR needs one character, not " + Quoted(separator));
@@ -105,6 +106,8 @@ void ParseField(Arguments& in, Schema& schema) {
   Field field;
   field.identifier = in.Next();
   field.name = in.Take("AS") ? std::string(in.Next()) : field.identifier;
+  if (!in.HasMore())
+    in.Fail(Quoted(field.identifier) + " is neither an option nor a field with a type");
   field.type = TakeChoice<FieldType>(in, kFieldTypeNames, "field type");
   if (field.type == FieldType::kVector) ParseVectorType(in, field.vector);
   if (field.type == FieldType::kTag && !schema.is_json) field.separator = ',';
@@ -139,7 +142,8 @@ void ParseIndexOption(Arguments& in, Schema& schema) {
   } else if (in.Take("LANGUAGE")) {
     schema.language = in.Next();
     std::ranges::transform(schema.language, schema.language.begin(), resp::ToLower);
-    if (!IsLanguage(schema.language)) in.Fail("unsupported language " + Quoted(schema.language));
+    if (!IsLanguage(schema.language))
+      in.Fail("unsupported language " + Quoted(schema.language).append(HintFor(schema.language)));
   } else if (in.Take("STOPWORDS")) {
     const Argv words = in.List(kMaxDefinitionBytes);
     schema.own_stop_words.emplace(words.begin(), words.end());
@@ -183,7 +187,7 @@ Parsed<Schema> ParseSchema(Argv words) {
   if (schema.prefixes.empty()) schema.prefixes.emplace_back();
   if (schema.own_stop_words) {
     for (std::string word : *schema.own_stop_words) {
-      ToLowerCase(word);
+      Fold(word);
       schema.stop_words.insert(std::move(word));
     }
   } else {
@@ -193,8 +197,22 @@ Parsed<Schema> ParseSchema(Argv words) {
 }
 
 Parsed<Schema> ParseSchema(std::span<const std::string> words) {
-  const std::vector<std::string_view> views(words.begin(), words.end());
-  return ParseSchema(Argv(views));
+  const DefinitionParts parts = DefinitionParts::Of(words);
+  const std::vector<std::string_view> views(parts.schema.begin(), parts.schema.end());
+  Parsed<Schema> schema = ParseSchema(Argv(views));
+  if (!schema) return schema;
+  for (const std::span<const std::string> group : parts.synonyms) {
+    const size_t number = schema->synonyms.size();
+    SynonymGroup& added = schema->synonyms.emplace_back(group.front());
+    for (std::string term : group.subspan(1)) {
+      Fold(term);
+      std::vector<size_t>& groups = schema->groups_of[term];
+      if (!groups.empty() && groups.back() == number) continue;
+      groups.push_back(number);
+      added.terms.push_back(std::move(term));
+    }
+  }
+  return schema;
 }
 
 }  // namespace kvorum::store::search

@@ -7,6 +7,8 @@
 #include <absl/container/flat_hash_set.h>
 
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -61,6 +63,11 @@ struct Field {
   bool indexes_missing = false;
 };
 
+struct SynonymGroup {
+  std::string name;
+  std::vector<std::string> terms{};  // folded
+};
+
 struct Schema {
   bool is_json = false;
   std::vector<std::string> prefixes;  // at least one
@@ -70,15 +77,19 @@ struct Schema {
   std::vector<std::string_view> storage_options;  // they only appear in FT.INFO
   std::vector<Field> fields;
   absl::flat_hash_map<std::string, FieldId> ids;  // by name
-  absl::flat_hash_set<std::string> stop_words;    // in lower case
+  absl::flat_hash_set<std::string> stop_words;    // folded
+  // Only queries use these.
+  std::vector<SynonymGroup> synonyms;
+  std::map<std::string, std::vector<size_t>, std::less<>> groups_of;  // by term
 
   [[nodiscard]] std::optional<FieldId> Find(std::string_view name) const;
   [[nodiscard]] bool Covers(std::string_view key) const;
   [[nodiscard]] bool IsStopWord(const std::string& word) const { return stop_words.contains(word); }
 };
 
-// `words` are as in store/keyspace/index_definitions.h. An error has no code.
+// The arguments of FT.CREATE after the name. An error has no code.
 [[nodiscard]] Parsed<Schema> ParseSchema(Argv words);
+// A stored definition (store/keyspace/index_definitions.h).
 [[nodiscard]] Parsed<Schema> ParseSchema(std::span<const std::string> words);
 
 }  // namespace kvorum::store::search

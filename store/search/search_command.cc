@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "store/search/excerpts.h"
 #include "store/search/ranking.h"
 #include "store/search/run.h"
 #include "store/search/search_tables.h"
@@ -16,15 +17,20 @@ class SearchJob final : public Job {
   Parsed<> Prepare(Argv argv, const std::shared_ptr<const Schema>& schema, Slice& slice) override {
     schema_ = schema;
     Arguments in(argv.subspan(3));
-    QueryOptions options;
     Named named;
     while (in.HasMore()) {
-      if (!TakeQueryOption(in, *schema, options, *this)) TakeOption(in, options, named);
+      if (!TakeQueryOption(in, *schema) && !TakeFilterOption(in) &&
+          !excerpts_.TakeOption(in, *schema))
+        TakeOption(in, named);
     }
     if (offset_ + limit_ > kMaxResults) in.Fail("LIMIT ends beyond " + std::to_string(kMaxResults));
     if (!in.ok()) return std::unexpected(in.error());
     as_arrays_ = options.dialect >= 3;
-    Parsed<> parsed = ReserveAndParse(argv, *schema, options, query_, slice);
+    if (excerpts_.is_wanted() && schema->is_json && shows_content_ &&
+        (as_arrays_ || !named.returned))
+      return std::unexpected("HIGHLIGHT and SUMMARIZE of JSON need RETURN, and dialect 1 or 2");
+    if (!Reserve(argv.subspan(3), slice)) return {};
+    Parsed<> parsed = Parse(argv[2], *schema, query_, slice);
     if (!parsed || !slice.error.empty()) return parsed;
     return FindProperties(named);
   }
@@ -35,18 +41,26 @@ class SearchJob final : public Job {
 
   bool Advance(Index& index, Slice& slice) override {
     index_ = &index;
-    if (!ranking_ && makes_part && sorts_again()) {
+    if (!ranking_ && makes_part && RanksAllNearest()) {
       // Only the merge knows which of them are the nearest of all.
       ranking_.emplace(index, query_, nullptr, RowsForMerge(), scores());
     } else if (!ranking_) {
       ranking_.emplace(index, query_, order(), wanted(), scores());
+      if (normalizes() && (order_ || query_.nearest))
+        by_score_.emplace(index, query_, nullptr, query_.nearest ? most_matches() : 1,
+                          /*scores=*/true);
     }
-    return ranking_->Advance(slice);
+    return ranking_->Advance(slice) && (!by_score_ || by_score_->Advance(slice));
   }
 
   bool Finish(Call& call, Slice& slice) override {
     const std::vector<const Ranking::Hit*> best = ranking_->Best(slice);
-    if (makes_part) return ReplyPart(call, best, slice), true;
+    const Ranking::Hit* top = nullptr;
+    for (const Ranking::Hit* const hit : by_score_ ? by_score_->Best(slice) : best) {
+      if (top == nullptr || hit->score > top->score) top = hit;
+    }
+    if (makes_part) return ReplyPart(call, best, top, slice), true;
+    if (normalizes() && top != nullptr) best_score_ = top->score;
     const auto page = std::span(best).subspan(std::min(offset_, best.size()));
     resp::Reply& reply = call.reply;
     BeginPage(ranking_->matches(), page.size(), reply);
@@ -69,15 +83,25 @@ class SearchJob final : public Job {
       best.push_back(*std::move(row));
     }
     if (sorts_again()) SortAgain(best);
+    if (normalizes()) {
+      best_score_ = 0;
+      const auto consider = [&](const PartRow& row) {
+        best_score_ = std::max(*best_score_, ScoreIn(row, call.reply).second);
+      };
+      std::ranges::for_each(best, consider);
+      while (const auto row = query_.nearest ? std::nullopt : merger.Next(parts)) consider(*row);
+    }
     best.resize(std::min(best.size(), wanted()));
     const auto page = std::span(best).subspan(std::min(offset_, best.size()));
     BeginPage(std::min<size_t>(merger.matches(), most_matches()), page.size(), call.reply);
-    for (const PartRow& row : page) call.reply.Raw(row.rest);
+    for (const PartRow& row : page) ReplyMerged(row, call.reply);
     if (IsResp3(call.reply)) EndResults(call.reply);
     return true;
   }
 
-  [[nodiscard]] size_t bytes() const override { return ranking_ ? ranking_->bytes() : 0; }
+  [[nodiscard]] size_t bytes() const override {
+    return (ranking_ ? ranking_->bytes() : 0) + (by_score_ ? by_score_->bytes() : 0);
+  }
 
  private:
   // These can be resolved only after the query, which names its distances.
@@ -93,17 +117,23 @@ class SearchJob final : public Job {
   [[nodiscard]] size_t most_matches() const {
     return query_.nearest ? query_.nearest->count : SIZE_MAX;
   }
+  [[nodiscard]] bool normalizes() const {
+    return shows_scores_ && limit_ > 0 && query_.scoring == Scoring::kBm25StdNorm;
+  }
+  [[nodiscard]] bool RanksAllNearest() const {
+    return sorts_again() || (query_.nearest && normalizes());
+  }
   [[nodiscard]] size_t RowsForMerge() const {
-    return wanted() > 0 && sorts_again() ? most_matches() : std::min(wanted(), most_matches());
+    return wanted() > 0 && RanksAllNearest() ? most_matches() : std::min(wanted(), most_matches());
   }
   [[nodiscard]] size_t elements_of_hit() const {
     return 1 + (shows_scores_ ? 1 : 0) + (shows_content_ ? 1 : 0);
   }
   [[nodiscard]] bool scores() const {
-    return limit_ > 0 && (shows_scores_ || (!order_ && !query_.nearest));
+    return limit_ > 0 && (shows_scores_ || (!order_ && !query_.nearest && query_.HasWord()));
   }
 
-  void TakeOption(Arguments& in, QueryOptions& options, Named& named) {
+  void TakeOption(Arguments& in, Named& named) {
     if (in.Take("NOCONTENT")) {
       shows_content_ = false;
     } else if (in.Take("WITHSCORES")) {
@@ -116,12 +146,6 @@ class SearchJob final : public Job {
     } else if (in.Take("LIMIT")) {
       offset_ = in.Number(0, kMaxResults);
       limit_ = in.Number(0, kMaxResults);
-    } else if (in.Take("INKEYS")) {
-      options.keys = in.List(kMaxQueryTerms);
-    } else if (in.Take("INFIELDS")) {
-      options.fields = in.List(kMaxFields);
-    } else if (in.Take("FILTER")) {
-      options.filters.push_back({in.Next(), in.Next(), in.Next()});
     } else if (!in.Take("WITHCOUNT") && !in.Take("WITHOUTCOUNT")) {  // the count is always exact
       in.RefuseNext();
     }
@@ -177,31 +201,61 @@ class SearchJob final : public Job {
     label("id");
     reply.Bulk(hit.key);
     if (shows_scores_) label("score");
-    if (shows_scores_) reply.Double(hit.score);
+    if (shows_scores_) reply.Double(best_score_ ? Normalized(hit.score, *best_score_) : hit.score);
     if (shows_content_) label("extra_attributes");
     if (shows_content_) ReplyContent(hit, reply, slice);
     label("values");
     if (IsResp3(reply)) reply.Array(0);
   }
 
-  // A row has the hit as the client gets it, behind the value of a second order.
-  void ReplyPart(Call& call, std::span<const Ranking::Hit* const> best, Slice& slice) {
+  // A row has the hit as the client gets it, behind the value of a second order. The merge divides
+  // by the best score, so `top` is the last row if it is not among the others.
+  void ReplyPart(Call& call, std::vector<const Ranking::Hit*> best, const Ranking::Hit* top,
+                 Slice& slice) {
+    const auto sort_value = [&](const Ranking::Hit& hit) {
+      return Loader(*index_, hit.row, hit.score, ranking_->matcher(), /*as_arrays=*/false, slice)
+          .SortValue(order_->property);
+    };
+    std::optional<Ranking::Hit> last;
+    if (by_score_ && top != nullptr && !std::ranges::contains(best, top->row, &Ranking::Hit::row))
+      best.push_back(&last.emplace(sort_value(*top), top->key, top->row, top->score));
     PartWriter part(call, ranking_->matches());
     for (const Ranking::Hit* const hit : best) {
       if (!slice.HasRoomFor(part.size()) || !slice.AllowsResultsOf(part.size())) return;
       NoteMatchIsRead(call, hit->key);
       std::string rest;
       resp::Reply reply = call.reply.To(&rest);
-      if (sorts_again()) {
-        Loader loader(*index_, hit->row, hit->score, ranking_->matcher(), /*as_arrays=*/false,
-                      slice);
-        PutValue(rest, loader.SortValue(order_->property));
-      }
+      if (sorts_again()) PutValue(rest, sort_value(*hit));
       ReplyHit(*hit, reply, slice);
       if (reply.too_large()) return call.reply.Refuse();
       part.Add({hit->value, hit->key, rest}, slice);
     }
     part.Reply(call.reply);
+  }
+
+  // The bytes of the score in a row's hit, and its value.
+  static std::pair<std::string_view, double> ScoreIn(const PartRow& row, const resp::Reply& reply) {
+    std::string_view rest = row.rest;
+    const auto take = [&rest](size_t bytes) {
+      return std::exchange(rest, rest.substr(std::min(bytes, rest.size()))).substr(0, bytes);
+    };
+    const auto take_line = [&] { return Trimmed(take(rest.find('\n') + 1)); };
+    // As ReplyHit has written it.
+    for (int lines = IsResp3(reply) ? 3 : 1; lines > 0; --lines) take_line();
+    take(row.key.size() + 2);
+    if (IsResp3(reply)) take_line();
+    const char* const begin = rest.data();
+    IsResp3(reply) ? take(1) : take_line();
+    const double score = resp::ParseDouble(take_line()).value_or(0);
+    return {{begin, rest.data()}, score};
+  }
+
+  void ReplyMerged(const PartRow& row, resp::Reply& reply) const {
+    if (!best_score_) return reply.Raw(row.rest);
+    const auto [bytes, score] = ScoreIn(row, reply);
+    reply.Raw({row.rest.begin(), bytes.begin()});
+    reply.Double(Normalized(score, *best_score_));
+    reply.Raw({bytes.end(), row.rest.end()});
   }
 
   void SortAgain(std::vector<PartRow>& rows) const {
@@ -220,9 +274,23 @@ class SearchJob final : public Job {
     content_.clear();
     resp::Reply pairs = reply.To(&content_);
     size_t count = 0;
+    const Work began_at = slice.work;
+    const auto excerpt = [&](std::string_view identifier, std::string_view text) {
+      return excerpts_.is_wanted() && slice.Allows(slice.work - began_at)
+                 ? excerpts_.Of(identifier, text, *index_, ranking_->matcher(), slice)
+                 : std::nullopt;
+    };
     for (const Property& property : returned_) {
-      const Value value = pairs.wanted() ? loader.Load(property) : Value();
+      Value value = pairs.wanted() && slice.error.empty() ? loader.Load(property) : Value();
       if (value.is_missing()) continue;
+      if (excerpts_.is_wanted() && value.kind == Value::Kind::kText &&
+          !loader.IsJsonContainer(property)) {
+        const bool is_field = property.kind == Property::Kind::kField;
+        if (auto text = excerpt(
+                is_field ? schema_->fields[property.number].identifier : property.identifier,
+                value.text))
+          value.text = *std::move(text);
+      }
       ++count;
       pairs.Bulk(property.name);
       ReplyValue(value, pairs);
@@ -232,7 +300,8 @@ class SearchJob final : public Job {
         if (std::ranges::count(returned_, name, &Property::name) > 0) return;
         ++count;
         pairs.Bulk(name);
-        pairs.Bulk(value);
+        const std::optional<std::string> text = excerpt(name, value);
+        pairs.Bulk(text ? *text : value);
       });
     }
     reply.Map(count);
@@ -251,6 +320,9 @@ class SearchJob final : public Job {
   std::vector<Property> returned_;
   const Index* index_ = nullptr;
   std::optional<Ranking> ranking_;
+  std::optional<Ranking> by_score_;   // if the best score may not be among the first
+  std::optional<double> best_score_;  // by which scores are divided
+  Excerpts excerpts_;
   std::string content_;
 };
 
@@ -267,12 +339,18 @@ constexpr CommandRow kRows[] = {
      .scope = Scope::kAllShards,
      .docs = {"Returns the documents that match a query.", "8.0.0", "search",
               "O(N), for N candidates. Other clients are served meanwhile."},
-     .syntax = "index:string query:string [NOCONTENT] [VERBATIM] [WITHSCORES] "
-               "[FILTER field min:double max:double] [INKEYS count name [name ...]] "
-               "[INFIELDS count field [field ...]] [RETURN count property [property ...]] "
-               "[SLOP slop:integer] [INORDER] [SCORER scorer] [SORTBY property [ASC | DESC]] "
-               "[LIMIT offset count] [PARAMS count name value [name value ...]] "
-               "[TIMEOUT milliseconds] [DIALECT dialect:integer]",
+     .syntax =
+         "index:string query:string [NOCONTENT] [VERBATIM] [WITHSCORES] "
+         "[FILTER field min:double max:double] "
+         "[GEOFILTER field longitude:double latitude:double radius:double <M | KM | MI | FT>] "
+         "[SUMMARIZE [FIELDS count field [field ...]] [FRAGS count] [LEN count] [SEPARATOR "
+         "separator]] "
+         "[HIGHLIGHT [FIELDS count field [field ...]] [TAGS open close]] [INKEYS count name [name "
+         "...]] "
+         "[INFIELDS count field [field ...]] [RETURN count property [property ...]] "
+         "[SLOP slop:integer] [INORDER] [SCORER scorer] [SORTBY property [ASC | DESC]] "
+         "[LIMIT offset count] [PARAMS count name value [name value ...]] "
+         "[TIMEOUT milliseconds] [DIALECT dialect:integer]",
      .handler = FtSearch,
      .reach = Reach::kKnownWhenRun},
 };

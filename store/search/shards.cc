@@ -36,6 +36,8 @@ std::span<const CommandRow> PartCommands() {
       FormWith(Opcode::kFtAggregatePart, AggregateCommands(), "ft.aggregate"),
       FormWith(Opcode::kFtTagvalsPart, IndexInfoCommands(), "ft.tagvals"),
       FormWith(Opcode::kFtInfoPart, IndexInfoCommands(), "ft.info"),
+      FormWith(Opcode::kFtHybridPart, HybridCommands(), "ft.hybrid"),
+      FormWith(Opcode::kFtSpellcheckPart, SpellingCommands(), "ft.spellcheck"),
       FormWith(Opcode::kFtDeleteDocuments, DefinitionCommands(), "ft.dropindex")};
   return rows;
 }

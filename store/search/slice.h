@@ -21,6 +21,7 @@ inline constexpr std::string_view kErrQueryMemory =
 struct Slice {
   const Database* database = nullptr;
   UnixMs now = 0;
+  UnixMs began_at = 0;           // of the query, by the clock
   size_t most_bytes = SIZE_MAX;  // for the whole query
   Work most_work = kSliceWork;
   Work work = 0;

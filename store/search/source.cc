@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include "resp/format.h"
+#include "store/json/printer.h"
 #include "store/search/words.h"
 
 namespace kvorum::store::search {
@@ -11,6 +12,8 @@ namespace {
 
 constexpr uint64_t kUnavailableSteps = json::kMaxSteps - kMaxPathSteps;
 constexpr std::string_view kTooLarge = "the indexed values exceed 16 MiB";
+constexpr std::string_view kTooManySteps = "the paths take too much work";
+constexpr std::string_view kTooManyElements = "the arrays have too many elements";
 
 std::string_view WhyUnfit(FieldType type) {
   constexpr std::string_view kReasons[] = {
@@ -21,16 +24,9 @@ std::string_view WhyUnfit(FieldType type) {
 }
 
 bool AddPosition(std::string_view text, Vector& numbers) {
-  text = Trimmed(text);
-  size_t middle = text.find(',');
-  if (middle == std::string_view::npos) middle = text.find(' ');
-  if (middle == std::string_view::npos) return false;
-  const std::optional<double> longitude = resp::ParseDouble(Trimmed(text.substr(0, middle)));
-  const std::optional<double> latitude = resp::ParseDouble(Trimmed(text.substr(middle + 1)));
-  if (!longitude || !latitude || std::abs(*longitude) > 180 || std::abs(*latitude) > 90)
-    return false;
-  numbers.insert(numbers.end(), {*longitude, *latitude});
-  return true;
+  const std::optional<Position> position = ParsePosition(text);
+  if (position) numbers.insert(numbers.end(), {position->longitude, position->latitude});
+  return position.has_value();
 }
 
 bool AddBytes(const Field& field, std::string_view bytes, FieldValues& values) {
@@ -83,6 +79,22 @@ bool AddMatch(const Field& field, json::Node node, FieldValues& values) {
 
 }  // namespace
 
+bool Unfit::ExceedsLimit() const {
+  return why == kTooLarge || why == kTooManySteps || why == kTooManyElements;
+}
+
+std::optional<Position> ParsePosition(std::string_view text) {
+  text = Trimmed(text);
+  size_t middle = text.find(',');
+  if (middle == std::string_view::npos) middle = text.find(' ');
+  if (middle == std::string_view::npos) return std::nullopt;
+  const std::optional<double> longitude = resp::ParseDouble(Trimmed(text.substr(0, middle)));
+  const std::optional<double> latitude = resp::ParseDouble(Trimmed(text.substr(middle + 1)));
+  if (!longitude || !latitude || std::abs(*longitude) > 180 || std::abs(*latitude) > 90)
+    return std::nullopt;
+  return Position{*longitude, *latitude};
+}
+
 Source::Source(const Schema& schema, UnixMs now)
     : schema_(&schema),
       now_(now),
@@ -107,6 +119,33 @@ std::optional<json::Matches> Source::Find(const json::Path& path) {
   return evaluator_.ok() ? std::optional(std::move(matches)) : std::nullopt;
 }
 
+void Source::ForEachElement(const Field& field, absl::FunctionRef<void(json::Node)> visit) {
+  const auto visit_value = [&](json::Node node) {
+    ++reads_;
+    if (node.kind() != json::Kind::kNull) visit(node);
+  };
+  for (const json::Match& match : Find(field.path).value_or(json::Matches())) {
+    if (match.node.kind() != json::Kind::kArray) {
+      visit_value(match.node);
+      continue;
+    }
+    json::Child child;
+    for (json::Children children(match.node); children.Next(child);) visit_value(child.node);
+  }
+}
+
+std::vector<std::string> Source::DigitsOf(const Field& field) {
+  std::vector<std::string> all;
+  if (hash_ == nullptr) {
+    ForEachElement(field, [&all](json::Node node) {
+      json::Printer(node).PrintUpTo(SIZE_MAX, all.emplace_back());
+    });
+  } else if (const std::optional<HashField> found = hash_->Find(field.identifier, now_)) {
+    all.emplace_back(found->value);
+  }
+  return all;
+}
+
 std::string_view Source::Read(const Field& field, FieldValues& values) {
   values.texts.clear();
   values.numbers.clear();
@@ -118,11 +157,11 @@ std::string_view Source::Read(const Field& field, FieldValues& values) {
     if (found && !AddBytes(field, found->value, values)) return WhyUnfit(field.type);
   } else {
     const std::optional<json::Matches> matches = Find(field.path);
-    if (!matches) return "the paths take too much work";
+    if (!matches) return kTooManySteps;
     values.is_present = !matches->empty();
     for (const json::Match& match : *matches) {
       if (match.node.kind() == json::Kind::kArray && !evaluator_.Step(match.node.size()))
-        return "the arrays have too many elements";
+        return kTooManyElements;
       if (!AddMatch(field, match.node, values)) return WhyUnfit(field.type);
     }
   }

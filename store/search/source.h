@@ -6,12 +6,15 @@
 #pragma once
 
 #include <absl/container/inlined_vector.h>
+#include <absl/functional/function_ref.h>
 
 #include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/time.h"
+#include "store/geo/earth.h"
 #include "store/hashes/hash_value.h"
 #include "store/json/evaluator.h"
 #include "store/keyspace/record.h"
@@ -31,7 +34,13 @@ struct FieldValues {
 struct Unfit {
   FieldId field = 0;
   std::string_view why;
+
+  // Redis would index it.
+  [[nodiscard]] bool ExceedsLimit() const;
 };
+
+// Of the form "longitude,latitude".
+[[nodiscard]] std::optional<Position> ParsePosition(std::string_view text);
 
 // Valid until the database changes.
 class Source {
@@ -50,6 +59,10 @@ class Source {
   [[nodiscard]] UnixMs now() const { return now_; }
   // For a JSON document. Nothing: the paths have taken too much work.
   [[nodiscard]] std::optional<json::Matches> Find(const json::Path& path);
+  // Visits the matches of a field of a fit JSON document, with an array's elements in its place.
+  void ForEachElement(const Field& field, absl::FunctionRef<void(json::Node)> visit);
+  // The numbers of a field of a fit document, as they are stored.
+  [[nodiscard]] std::vector<std::string> DigitsOf(const Field& field);
   // Of all reads so far.
   [[nodiscard]] Work work() const;
 

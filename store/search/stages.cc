@@ -7,11 +7,10 @@
 #include <utility>
 
 #include "base/deduct.h"
+#include "store/search/scorer.h"
 
 namespace kvorum::store::search {
 namespace {
-
-constexpr size_t kNodeBytes = 48;  // of a tree
 
 class ApplyStage final : public Stage {
  public:
@@ -38,7 +37,6 @@ class LimitStage final : public Stage {
     const size_t number = seen_++;
     return number >= offset_ && number - offset_ < count_;
   }
-  [[nodiscard]] bool pages() const override { return true; }
 
  private:
   size_t offset_;
@@ -63,7 +61,6 @@ class SortStage final : public Stage {
     return sorted_.empty() ? std::nullopt : std::optional(Extract(sorted_.begin()));
   }
   [[nodiscard]] size_t bytes() const override { return bytes_; }
-  [[nodiscard]] bool pages() const override { return most_ != 0; }
 
  private:
   struct Earlier {
@@ -89,63 +86,28 @@ class SortStage final : public Stage {
   size_t bytes_ = 0;
 };
 
-// One reducer's state in one group.
-struct Reduction {
-  size_t count = 0;
-  double number = 0;
-  Value first;
-  Value first_by;
-  std::set<Value, ValueLess> distinct;
-  size_t bytes = sizeof(Reduction);
+class NormalizeStage final : public Stage {
+ public:
+  explicit NormalizeStage(std::vector<size_t> columns) : columns_(std::move(columns)) {}
 
-  void Add(const Reducer& reducer, const Tuple& tuple) {
-    using Kind = Reducer::Kind;
-    if (reducer.kind == Kind::kCount) {
-      ++count;
-      return;
-    }
-    const Value& value = tuple.values[reducer.column];
-    if (reducer.kind == Kind::kFirstValue) return AddFirst(reducer, value, tuple);
-    if (reducer.kind == Kind::kCountDistinct || reducer.kind == Kind::kToList) {
-      // Lists are flattened, so that they never nest.
-      const bool is_list = value.kind == Value::Kind::kList;
-      for (const Value& one : is_list ? std::span(value.list) : std::span(&value, 1)) {
-        if (one.exists() && distinct.insert(one).second) bytes += kNodeBytes + one.bytes();
-      }
-      return;
-    }
-    const std::optional<double> next = value.AsNumber();
-    if (!next) return;
-    if (reducer.kind == Kind::kMin || reducer.kind == Kind::kMax) {
-      if (count == 0 || (*next < number) == (reducer.kind == Kind::kMin)) number = *next;
-    } else {
-      number += *next;
-    }
-    ++count;
+  bool Take(Tuple& tuple, Slice& /*slice*/) override {
+    best_ = std::max(best_, tuple.values[columns_.front()].number);
+    held_.Push(std::move(tuple));
+    return false;
   }
+  std::optional<Tuple> Flush() override {
+    if (held_.empty()) return std::nullopt;
+    Tuple tuple = held_.Pop();
+    for (const size_t column : columns_)
+      tuple.values[column] = Value::Number(Normalized(tuple.values[column].number, best_));
+    return tuple;
+  }
+  [[nodiscard]] size_t bytes() const override { return held_.bytes(); }
 
-  void AddFirst(const Reducer& reducer, const Value& value, const Tuple& tuple) {
-    const Value* const by = reducer.by ? &tuple.values[reducer.by->column] : nullptr;
-    if (count++ > 0 && (by == nullptr || Compare(*by, first_by, reducer.by->descends) >= 0)) return;
-    first = value;
-    if (by != nullptr) first_by = *by;
-    bytes = sizeof(Reduction) + first.bytes() + first_by.bytes();
-  }
-
-  Value Result(Reducer::Kind kind) {
-    using Kind = Reducer::Kind;
-    if (kind == Kind::kCount) return Value::Number(static_cast<double>(count));
-    if (kind == Kind::kCountDistinct) return Value::Number(static_cast<double>(distinct.size()));
-    if (kind == Kind::kFirstValue) return first.exists() ? std::move(first) : Value::Null();
-    if (kind == Kind::kToList) {
-      Value all{.kind = Value::Kind::kList};
-      while (!distinct.empty())
-        all.list.push_back(std::move(distinct.extract(distinct.begin()).value()));
-      return all;
-    }
-    if (count == 0 && kind != Kind::kSum) return Value::Null();
-    return Value::Number(kind == Kind::kAvg ? number / static_cast<double>(count) : number);
-  }
+ private:
+  std::vector<size_t> columns_;
+  double best_ = 0;
+  Tuples held_;
 };
 
 class GroupStage final : public Stage {
@@ -153,23 +115,26 @@ class GroupStage final : public Stage {
   GroupStage(std::vector<size_t> keys, std::vector<Reducer> reducers)
       : keys_(std::move(keys)), reducers_(std::move(reducers)) {}
 
+  // The first key's elements change fastest.
   bool Take(Tuple& tuple, Slice& slice) override {
-    Value key{.kind = Value::Kind::kList};
-    size_t key_bytes = 0;
-    for (const size_t column : keys_) {
-      key.list.push_back(tuple.values[column].exists() ? tuple.values[column] : Value::Null());
-      key_bytes += key.list.back().bytes();
-      if (!slice.HasRoomFor(bytes_ + key_bytes)) return false;
-    }
-    const auto [group, is_new] = groups_.try_emplace(std::move(key), reducers_.size());
-    if (is_new) bytes_ += BytesOfGroup(*group);
-    slice.work += kLookupWork + static_cast<Work>(key_bytes);
-    for (size_t i = 0; i < reducers_.size() && slice.HasRoomFor(bytes_); ++i) {
-      Reduction& reduction = group->second[i];
-      const size_t before = reduction.bytes;
-      reduction.Add(reducers_[i], tuple);
-      bytes_ += reduction.bytes - before;
-      slice.work += reduction.distinct.empty() ? kMissWork : kLookupWork;
+    const Work began_at = slice.work;
+    const size_t all = CombinationsOf(tuple);
+    for (size_t combination = 0; combination < all && slice.Allows(slice.work - began_at);
+         ++combination) {
+      Key key;
+      size_t key_bytes = 0;
+      size_t rest = combination;
+      for (const size_t column : keys_) {
+        const Value& value = tuple.values[column];
+        const size_t elements = value.list.size();
+        const Value& one = elements == 0 ? value : value.list[rest % elements];
+        const bool is_null =
+            one.is_missing() || (value.kind == Value::Kind::kList && elements == 0);
+        rest /= std::max<size_t>(elements, 1);
+        key_bytes += key.emplace_back(is_null ? Value::Null() : one).bytes();
+        if (!slice.HasRoomFor(bytes_ + key_bytes)) return false;
+      }
+      Add(std::move(key), tuple, slice);
     }
     return false;
   }
@@ -178,20 +143,56 @@ class GroupStage final : public Stage {
     if (groups_.empty()) return std::nullopt;
     Deduct(bytes_, BytesOfGroup(*groups_.begin()));
     auto group = groups_.extract(groups_.begin());
-    Tuple tuple{std::move(group.key().list), {}};
+    Tuple tuple{std::move(group.key()), {}};
     for (size_t i = 0; i < reducers_.size(); ++i)
-      tuple.values.push_back(group.mapped()[i].Result(reducers_[i].kind));
+      tuple.values.push_back(group.mapped()[i]->Result(reducers_[i]));
     return tuple;
   }
   [[nodiscard]] size_t bytes() const override { return bytes_; }
 
  private:
-  using Groups = std::map<Value, std::vector<Reduction>, ValueLess>;
+  using Key = std::vector<Value>;
+  struct KeyLess {
+    bool operator()(const Key& a, const Key& b) const {
+      return std::ranges::lexicographical_compare(a, b, WholeValueLess());
+    }
+  };
+  using Groups = std::map<Key, std::vector<std::unique_ptr<Reduction>>, KeyLess>;
 
-  static size_t BytesOfGroup(const Groups::value_type& group) {
-    size_t bytes = kNodeBytes + group.first.bytes();
-    for (const Reduction& reduction : group.second) bytes += reduction.bytes;
+  static size_t BytesOfKey(const Key& key) {
+    size_t bytes = kNodeBytes + sizeof(Groups::value_type);
+    for (const Value& value : key) bytes += value.bytes();
     return bytes;
+  }
+  static size_t BytesOfGroup(const Groups::value_type& group) {
+    size_t bytes = BytesOfKey(group.first);
+    for (const auto& reduction : group.second) bytes += reduction->bytes;
+    return bytes;
+  }
+
+  [[nodiscard]] size_t CombinationsOf(const Tuple& tuple) const {
+    size_t count = 1;
+    for (const size_t column : keys_)
+      count = std::min<size_t>(count * std::max<size_t>(tuple.values[column].list.size(), 1),
+                               UINT32_MAX);
+    return count;
+  }
+
+  void Add(Key key, const Tuple& tuple, Slice& slice) {
+    slice.work += kLookupWork + static_cast<Work>(BytesOfKey(key));
+    const auto [group, is_new] = groups_.try_emplace(std::move(key));
+    if (is_new) {
+      for (const Reducer& reducer : reducers_) group->second.push_back(reducer.type->make());
+      bytes_ += BytesOfGroup(*group);
+    }
+    for (size_t i = 0; i < reducers_.size() && slice.HasRoomFor(bytes_); ++i) {
+      Reduction& reduction = *group->second[i];
+      const size_t before = reduction.bytes;
+      reduction.Add(reducers_[i], tuple.values, slice);
+      bytes_ += reduction.bytes - before;
+      // A value may be copied, and compared several times.
+      slice.work += kMissWork + static_cast<Work>(reducers_[i].BytesRead(tuple.values) / 4);
+    }
   }
 
   std::vector<size_t> keys_;
@@ -216,6 +217,10 @@ std::unique_ptr<Stage> MakeLimit(size_t offset, size_t count) {
 
 std::unique_ptr<Stage> MakeSort(std::vector<SortKey> keys, size_t most) {
   return std::make_unique<SortStage>(std::move(keys), most);
+}
+
+std::unique_ptr<Stage> MakeNormalize(std::vector<size_t> columns) {
+  return std::make_unique<NormalizeStage>(std::move(columns));
 }
 
 std::unique_ptr<Stage> MakeGroup(std::vector<size_t> keys, std::vector<Reducer> reducers) {

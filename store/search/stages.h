@@ -5,13 +5,12 @@
 #pragma once
 
 #include <cstddef>
-#include <cstdint>
 #include <memory>
 #include <optional>
-#include <string_view>
 #include <vector>
 
 #include "store/search/expression.h"
+#include "store/search/reducers.h"
 #include "store/search/slice.h"
 #include "store/search/table.h"
 
@@ -26,40 +25,17 @@ class Stage {
   virtual std::optional<Tuple> Flush() { return std::nullopt; }
   // Of what it holds.
   [[nodiscard]] virtual size_t bytes() const { return 0; }
-  // Whether it keeps only a part of its input by position.
-  [[nodiscard]] virtual bool pages() const { return false; }
 };
-
-struct SortKey {
-  size_t column = 0;
-  bool descends = false;
-};
-
-struct Reducer {
-  enum class Kind : uint8_t {
-    kCount,
-    kCountDistinct,
-    kSum,
-    kAvg,
-    kMin,
-    kMax,
-    kToList,
-    kFirstValue
-  };
-
-  Kind kind = Kind::kCount;
-  size_t column = 0;
-  std::optional<SortKey> by;  // for kFirstValue
-};
-inline constexpr std::string_view kReducerNames[] = {
-    "COUNT", "COUNT_DISTINCT", "SUM", "AVG", "MIN", "MAX", "TOLIST", "FIRST_VALUE"};
 
 std::unique_ptr<Stage> MakeApply(Expression expression, size_t column);
 std::unique_ptr<Stage> MakeFilter(Expression expression);
 std::unique_ptr<Stage> MakeLimit(size_t offset, size_t count);
 // Ties keep their order. `most` 0: all tuples stay.
 std::unique_ptr<Stage> MakeSort(std::vector<SortKey> keys, size_t most);
-// The new columns are the keys, and then the reducers. Groups come in the order of their keys.
+// Divides the numbers in these columns by the greatest one in the first.
+std::unique_ptr<Stage> MakeNormalize(std::vector<size_t> columns);
+// The new columns are the keys, and then the reducers. Groups come in the order of their keys. A
+// tuple with a list as a key joins the group of each element.
 std::unique_ptr<Stage> MakeGroup(std::vector<size_t> keys, std::vector<Reducer> reducers);
 
 }  // namespace kvorum::store::search

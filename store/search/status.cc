@@ -28,6 +28,10 @@ Summary SummaryOf(const Engine& engine) {
   return all;
 }
 
+std::string FaultOfDefinition(std::span<const std::string> words) {
+  return ParseSchema(words).error_or("");
+}
+
 bool NeedsLeader(const Engine& engine, const IndexDefinitions& definitions, const CommandRow& row,
                  Argv argv) {
   if (!row.Has(kFlagSliced)) return false;

@@ -5,6 +5,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
+#include <string>
 
 #include "store/command/command.h"
 
@@ -31,6 +33,9 @@ struct Summary {
   size_t query_bytes = 0;  // with those of cursors
 };
 [[nodiscard]] Summary SummaryOf(const Engine& engine);
+
+// Why FT.CREATE would refuse these arguments after the name, or "".
+[[nodiscard]] std::string FaultOfDefinition(std::span<const std::string> words);
 
 // Whether a follower should forward this read: it has a cursor, or its index is not complete here.
 [[nodiscard]] bool NeedsLeader(const Engine& engine, const IndexDefinitions& definitions,

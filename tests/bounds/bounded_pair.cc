@@ -175,7 +175,26 @@ void BoundedPair::Reset(const ValueKind& kind) {
   while (first_->indexes().exists())
     Write({"FT.DROPINDEX", first_->indexes().all().begin()->first});
   if (kind.is_indexed) {
-    Write({"FT.CREATE", "name", "PREFIX", "1", "{t}", "SCHEMA", "1", "TEXT", "2", "TAG"});
+    Write({"FT.CREATE",
+           "name",
+           "PREFIX",
+           "1",
+           "{t}",
+           "SCHEMA",
+           "1",
+           "TEXT",
+           "2",
+           "TAG",
+           "v",
+           "VECTOR",
+           "FLAT",
+           "6",
+           "TYPE",
+           "INT8",
+           "DIM",
+           "1",
+           "DISTANCE_METRIC",
+           "L2"});
     Write({"FT.ALIASADD", "1", "name"});
   }
   for (const std::string_view key : {kFirstKey, kSecondKey}) {

@@ -24,6 +24,10 @@ std::vector<Crowd> Crowds() {
         "COUNT_DISTINCT", "1", "@body"}},
       {{"FT.SEARCH", "posts", "*", "SORTBY", "body", "LIMIT", "700", "10", "NOCONTENT"}},
       {{"FT.TAGVALS", "posts", "topic"}},
+      {{"FT.SPELLCHECK", "posts", "word"}},
+      {{"FT.HYBRID", "posts", "SEARCH", "*", "VSIM", "@v", "a", "COMBINE", "RRF", "2", "WINDOW",
+        "700", "LOAD", "1", "@body"},
+       100},
       // Each needs more than a third of the limit.
       {{"FT.AGGREGATE", "orders", "*", "GROUPBY", "1", "@state", "REDUCE", "SUM", "1", "@total"},
        8},
@@ -37,8 +41,26 @@ constexpr std::string_view kKeepNothing[] = {"ft.cursor|read", "ft.cursor|del"};
 class ConcurrentClients : public testing::Test {
  protected:
   ConcurrentClients() {
-    store_.Write(
-        {"FT.CREATE", "posts", "PREFIX", "1", "p:", "SCHEMA", "topic", "TAG", "body", "TEXT"});
+    store_.Write({"FT.CREATE",
+                  "posts",
+                  "PREFIX",
+                  "1",
+                  "p:",
+                  "SCHEMA",
+                  "topic",
+                  "TAG",
+                  "body",
+                  "TEXT",
+                  "v",
+                  "VECTOR",
+                  "FLAT",
+                  "6",
+                  "TYPE",
+                  "INT8",
+                  "DIM",
+                  "1",
+                  "DISTANCE_METRIC",
+                  "L2"});
     store_.Write(
         {"FT.CREATE", "orders", "PREFIX", "1", "o:", "SCHEMA", "state", "TAG", "total", "NUMERIC"});
     store_.Write({"EVAL", R"(

@@ -54,6 +54,12 @@ TEST_F(ShardSearchTest, APipelineKeepsItsOrder) {
     EXPECT_EQ(At(at)(requests), replies);
 }
 
+TEST_F(ShardSearchTest, AllShardsReadAQueryInTheDefaultDialect) {
+  ASSERT_EQ(Await(At(Follower()), "CONFIG SET search-default-dialect 2"), "+OK\r\n");
+  EXPECT_EQ(At(Follower())("FT.SEARCH i @n>0 LIMIT 0 0"), kAllSix);
+  EXPECT_EQ(At(Follower())("FT.SEARCH i -@typo:x LIMIT 0 0 DIALECT 1"), kAllSix);
+}
+
 TEST_F(ShardSearchTest, TheBestScoresOfAllShardsComeFirst) {
   At(1)("HSET {c}2 t \"rare rare\"\nHSET {a}1 t \"rare and a few more other words\"");
   EXPECT_EQ(resp::ValuesIn(At(2)("FT.SEARCH i rare NOCONTENT")), Texts({"2", "{c}2", "{a}1"}));

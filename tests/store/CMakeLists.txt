@@ -66,6 +66,7 @@ kvorum_test(store_test
     migration_test.cc
     json_model_test.cc
     modules_test.cc
+    search_meaning_test.cc
     search_model_test.cc
     search_shards_test.cc
     search_test.cc

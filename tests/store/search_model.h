@@ -5,6 +5,7 @@
 #pragma once
 
 #include <algorithm>
+#include <cctype>
 #include <cmath>
 #include <functional>
 #include <map>
@@ -35,6 +36,19 @@ inline std::vector<std::string> Split(const std::string& text, char separator) {
   return parts;
 }
 
+inline constexpr const char* kSeparators[] = {" ", "-", "’", "\u00a0", " — "};
+// These are synonyms.
+inline const std::vector<std::string> kFruit = {"pear", "w7"};
+
+// With the stop word.
+inline std::vector<std::string> WordsOf(const std::string& text) {
+  std::string plain;
+  for (const char c : text) plain += std::isalnum(static_cast<unsigned char>(c)) != 0 ? c : ' ';
+  std::vector<std::string> words = Split(plain, ' ');
+  std::erase(words, "");
+  return words;
+}
+
 inline double SquaredDistance(const Point& a, const Point& b) {
   double sum = 0;
   for (size_t i = 0; i < kDimensions; ++i)
@@ -53,13 +67,19 @@ class Generator {
 
   // Rare words come and go, so that the numbers of terms are used again.
   std::string Word() {
-    static const std::vector<std::string> common = {"run",  "runs", "running", "apple", "apples",
-                                                    "pear", "red",  "bed",     "redder"};
+    static const std::vector<std::string> common = {"run",    "runs", "running", "apple",
+                                                    "apples", "pear", "red",     "bed",
+                                                    "redder", "lens", "lenses"};
     return rng_.OneIn(1, 3) ? "w" + std::to_string(rng_.Below(60))
                             : common[rng_.Below(common.size())];
   }
+  std::string WordOrStopWord() { return rng_.OneIn(1, 8) ? "the" : Word(); }
   std::string Text() {
-    return Several(6, " ", [this] { return rng_.OneIn(1, 8) ? "the" : Word(); });
+    std::string text = WordOrStopWord();
+    for (int64_t more = rng_.Between(0, 5); more > 0; --more)
+      text +=
+          kSeparators[rng_.OneIn(1, 2) ? 0 : rng_.Below(std::size(kSeparators))] + WordOrStopWord();
+    return text;
   }
   std::string Tag() { return "t" + std::to_string(rng_.Below(rng_.OneIn(1, 3) ? 40 : 4)); }
   std::string Tags() {
@@ -98,6 +118,7 @@ class Generator {
   }
 
   static std::string Stem(const std::string& word) {
+    if (word.starts_with("lens")) return word == "lens" ? "len" : "lens";
     return word.starts_with("run") ? "run" : word.starts_with("apple") ? "apple" : word;
   }
 
@@ -109,12 +130,13 @@ class Generator {
   }
 
   // `test` gets the words of each chosen field, and whether that field has stems.
-  Filter InFields(const std::string& text, const std::function<bool(const Words&, bool)>& test) {
+  Filter InFields(const std::string& text, const std::function<bool(const Words&, bool)>& test,
+                  bool keeps_stop_word = false) {
     const std::string fields = Words{"t", "u", "tu"}[rng_.Below(3)];
     return {fields.size() == 1 ? "@" + fields + ":" + text : text, [=](const Doc& doc) {
               return std::ranges::any_of(doc.texts, [&](const auto& field) {
-                Words words = Split(field.second, ' ');
-                std::erase(words, "the");
+                Words words = WordsOf(field.second);
+                if (!keeps_stop_word) std::erase(words, "the");
                 return fields.find(field.first) != std::string::npos &&
                        test(words, field.first == "t");
               });
@@ -146,11 +168,23 @@ class Generator {
     });
   }
 
+  // A stop word in a compound counts. Without one, the words may have a stop word between them.
+  Filter Compound() {
+    const Words parts{WordOrStopWord(), WordOrStopWord()};
+    const std::string joint = Words{"-", "\\.", "’"}[rng_.Below(3)];
+    return InFields(
+        parts[0] + joint + parts[1],
+        [=](const Words& words, bool /*stems*/) {
+          return !std::ranges::search(words, parts).empty();
+        },
+        std::ranges::count(parts, "the") > 0);
+  }
+
   Filter OfWords() {
     const std::string word = Word();
     const std::string front = word.substr(0, 2);
     const std::string back = word.substr(word.size() - 1);
-    switch (rng_.Below(9)) {
+    switch (rng_.Below(11)) {
       case 0:
         return AnyWord(front + "*",
                        [=](const std::string& one, bool) { return one.starts_with(front); });
@@ -171,9 +205,13 @@ class Generator {
       case 5:
       case 6:
         return Close(word, Word(), rng_.OneIn(1, 2));
+      case 7:
+      case 8:
+        return Compound();
       default:
         return AnyWord(word, [=](const std::string& one, bool stems) {
-          return stems ? Stem(one) == Stem(word) : one == word;
+          if (std::ranges::count(kFruit, word) > 0) return std::ranges::count(kFruit, one) > 0;
+          return stems ? Stem(one) == Stem(word) || one == Stem(word) : one == word;
         });
     }
   }

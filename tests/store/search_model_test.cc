@@ -59,8 +59,9 @@ class SearchRun {
   // Scores, too, must not depend on the history of an index.
   void CompareWithNewIndex() {
     store_.Pulse();
-    const Words request{"FT.SEARCH", "i",   "~run ~w1* ~@u:red", "WITHSCORES", "LIMIT",
-                        "0",         "999", "DIALECT",           "2"};
+    const Words request{"FT.SEARCH",  "i",       "~run ~w1* ~@u:red ~@c:{t1|t2*}",
+                        "WITHSCORES", "LIMIT",   "0",
+                        "999",        "DIALECT", "2"};
     const std::string before = store_.Bytes(request);
     const size_t bytes = store_.machine().search().bytes();
     store_.machine().search().RebuildAll();
@@ -80,6 +81,7 @@ class SearchRun {
       for (const std::string& word : Split(field, ' ')) words.push_back(word);
     }
     EXPECT_EQ(store_.Run(words), "OK");
+    EXPECT_EQ(store_.Run({"FT.SYNUPDATE", "i", "fruit", kFruit[0], kFruit[1]}), "OK");
   }
 
   std::string Key() {
@@ -126,7 +128,8 @@ class SearchRun {
         {"MOVE", Key(), "1"},
         {"SET", Key(), "plain", "PX", soon},
         {"EVAL", "redis.call('del', KEYS[1]) redis.pcall('rename', KEYS[2], KEYS[1])", "2", Key(),
-         Key()}};
+         Key()},
+        {"FT.SYNUPDATE", "i", "unused", "unused" + soon}};
     if (choice < commands.size()) {
       store_.Run(commands[choice]);
     } else if (choice < 20) {
@@ -230,8 +233,86 @@ class SearchRun {
     return values;
   }
 
+  // Each element of a list makes a group.
+  static Words ByTag(const std::vector<Doc>& docs) {
+    std::map<std::string, std::vector<double>> groups;
+    for (const Doc& doc : docs) {
+      if (!doc.n || !doc.texts.contains("c")) continue;
+      for (const std::string& tag : Split(doc.texts.at("c"), ',')) groups[tag].push_back(*doc.n);
+    }
+    Words values{std::to_string(groups.size())};
+    for (auto& [tag, numbers] : groups) {
+      std::ranges::sort(numbers);
+      values.insert(values.end(),
+                    {"tag", tag, "median",
+                     std::to_string(static_cast<int>(numbers[(numbers.size() - 1) / 2]))});
+    }
+    return values;
+  }
+
+  // With DOCSCORE, all matches of the text tie, and so rank by key.
+  Question AskHybrid(const Point& centre) {
+    const Filter text = draw_.Query(centre, 2);
+    const Filter filter = draw_.Query(centre, 1);
+    const size_t window = 1 + rng_.Below(8);
+    const size_t k = 1 + rng_.Below(8);
+    const auto answer = [=](const std::vector<Doc>& all) {
+      std::map<std::string, double> fused;
+      const auto add = [&fused](const std::vector<Doc>& ranked, size_t most) {
+        for (size_t i = 0; i < std::min(ranked.size(), most); ++i)
+          fused[ranked[i].key] += 1.0 / static_cast<double>(61 + i);
+      };
+      std::vector<Doc> docs = all;
+      std::erase_if(docs, std::not_fn(text.holds));
+      add(docs, window);
+      docs = all;
+      std::erase_if(docs, [&](const Doc& doc) { return !doc.v || !filter.holds(doc); });
+      SortBy(docs, false,
+             [&](const Doc& doc) { return std::optional(SquaredDistance(*doc.v, centre)); });
+      add(docs, std::min(k, window));
+      docs = all;
+      std::erase_if(docs, [&](const Doc& doc) { return !fused.contains(doc.key); });
+      SortBy(docs, true, [&](const Doc& doc) { return std::optional(fused.at(doc.key)); });
+      Words values{"total_results", std::to_string(docs.size()), "results"};
+      for (size_t i = 0; i < std::min<size_t>(docs.size(), 10); ++i)
+        values.insert(values.end(), {"__key", docs[i].key});
+      values.insert(values.end(), {"warnings", "execution_time"});
+      return values;
+    };
+    return {{"FT.HYBRID",
+             "i",
+             "SEARCH",
+             text.text,
+             "SCORER",
+             "DOCSCORE",
+             "VSIM",
+             "@v",
+             "$q",
+             "KNN",
+             "2",
+             "K",
+             std::to_string(k),
+             "FILTER",
+             filter.text,
+             "COMBINE",
+             "RRF",
+             "2",
+             "WINDOW",
+             std::to_string(window),
+             "LOAD",
+             "1",
+             "@__key",
+             "PARAMS",
+             "2",
+             "q",
+             BytesOfPoint(centre)},
+            answer,
+            /*is_aggregation=*/true};
+  }
+
   Question Ask() {
     const Point centre = draw_.Vector();
+    if (rng_.OneIn(1, 8)) return AskHybrid(centre);
     const Filter filter =
         rng_.OneIn(1, 6) ? Filter{"*", [](const Doc&) { return true; }} : draw_.Query(centre, 3);
     const std::optional<size_t> k = rng_.OneIn(1, 3) ? std::optional(rng_.Below(12)) : std::nullopt;
@@ -253,8 +334,13 @@ class SearchRun {
     };
     if (rng_.OneIn(1, 5)) {
       question.words[0] = "FT.AGGREGATE";
-      add("GROUPBY 1 @c REDUCE COUNT 0 AS count REDUCE SUM 1 @n AS sum");
-      question.answer = [=](const std::vector<Doc>& all) { return Grouped(matches(all)); };
+      const bool splits = rng_.OneIn(1, 2);
+      add(splits ? "FILTER exists(@n)&&exists(@c) APPLY split(@c) AS tag GROUPBY 1 @tag REDUCE "
+                   "QUANTILE 2 @n 0.5 AS median"
+                 : "GROUPBY 1 @c REDUCE COUNT 0 AS count REDUCE SUM 1 @n AS sum");
+      question.answer = [=](const std::vector<Doc>& all) {
+        return (splits ? ByTag : Grouped)(matches(all));
+      };
       question.is_aggregation = true;
       return question;
     }
@@ -316,6 +402,7 @@ class SearchRun {
       return false;
     }
     Words values = resp::ValuesIn(bytes);
+    if (question.words[0] == "FT.HYBRID") values.pop_back();  // its time
     if (!question.is_ordered) std::sort(values.begin() + 1, values.end());
     EXPECT_TRUE(running.possible.contains(values))
         << testing::PrintToString(question.words) << "\n gave " << testing::PrintToString(values)

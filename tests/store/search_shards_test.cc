@@ -2,6 +2,8 @@
 //
 // The state machine's side of search in several shards: stamped definitions, rows that leave with
 // their slots, and parts.
+#include <ranges>
+
 #include "resp/reply_reader.h"
 #include "store/command/families.h"
 #include "store/command/opcode.h"
@@ -99,6 +101,7 @@ TEST(StampedIndexes, RandomChangesConverge) {
                                 {"FT.ALTER", name(), "SCHEMA", "ADD", field, "TAG"},
                                 {"FT.DROPINDEX", name()},
                                 {"FT.ALIASUPDATE", name(), name()},
+                                {"FT.SYNUPDATE", name(), name(), field},
                                 {"FT.ALIASDEL", name()}};
       shard.Run(commands[rng.Below(std::size(commands))]);
       const std::string own = DefinitionsOf(shard);
@@ -170,6 +173,66 @@ TEST(StampedIndexes, AFlushOfTheLastShardIsStamped) {
   store.RunLine("FLUSHALL");
   store.Log(Opcode::kMergeShared, MergeCommand({}));
   EXPECT_EQ(DefinitionsOf(store), "");
+}
+
+// With DISMAX, a score does not depend on the other documents of its shard.
+TEST(SearchMerge, TwoShardsAnswerAsOne) {
+  Store whole;
+  std::array<Store, 2> shards;
+  for (Store* const store : {&whole, &shards[0], &shards[1]}) {
+    store->RunLine(
+        "FT.CREATE i ON JSON SCHEMA $.t AS t TEXT $.c[*] AS c TAG $.n AS n NUMERIC "
+        "$.v AS v VECTOR FLAT 6 TYPE INT8 DIM 1 DISTANCE_METRIC L2");
+  }
+  for (const uint64_t branch : {0U, 1U}) PlaceAsOneOfTwo(shards[branch], branch);
+  Rng rng(1);
+  for (int i = 0; i < 40; ++i) {
+    const auto digit = [&rng] { return std::to_string(rng.Below(4)); };
+    const Words write{"JSON.SET", (i % 2 == 0 ? "{b}" : "{a}") + std::to_string(i), "$",
+                      R"({"t":"word)" + digit() + " word" + digit() + R"(","c":["x)" + digit() +
+                          R"(","y"],"n":166307325372500009)" + digit() + R"(,"v":[)" +
+                          std::to_string(rng.Below(50)) + "]}"};
+    whole.Run(write);
+    ASSERT_EQ(shards[i % 2].Run(write), "OK");
+  }
+  for (const char* const line :
+       {"FT.HYBRID i SEARCH word1|word2 SCORER DISMAX VSIM @v a KNN 2 K 4 COMBINE RRF 2 WINDOW 5",
+        "FT.HYBRID i SEARCH word1 SCORER DISMAX VSIM @v a RANGE 2 RADIUS 3000 FILTER @c:{x1} "
+        "COMBINE LINEAR 0 LOAD 1 @n",
+        "FT.SPELLCHECK i word7|word1", "FT.SEARCH i * SORTBY n DESC NOCONTENT",
+        "FT.AGGREGATE i * GROUPBY 2 @c @n REDUCE COUNT 0",
+        "FT.AGGREGATE i word1|word3 APPLY matched_terms() AS words",
+        "FT.AGGREGATE i * GROUPBY 1 @c REDUCE MAX 1 @n DIALECT 3"}) {
+    const Words query = std::string_view(line) | std::views::split(' ') | std::ranges::to<Words>();
+    const std::string merged =
+        InForm(shards[0], query, {InForm(shards[0], query), InForm(shards[1], query)});
+    EXPECT_TRUE(merged.starts_with('*')) << merged;
+    EXPECT_EQ(merged, whole.Bytes(query)) << line;
+  }
+}
+
+TEST(SearchMerge, ANormalizedScoreIsDividedByTheBestOfAllShards) {
+  std::array<Store, 2> shards;
+  for (const uint64_t branch : {0U, 1U}) {
+    shards[branch].RunLine("FT.CREATE i SCHEMA t TEXT n NUMERIC");
+    PlaceAsOneOfTwo(shards[branch], branch);
+  }
+  shards[0].RunLine("HSET {b}1 t red n 1");
+  shards[1].RunLine("HSET {a}2 t red n 2");
+  shards[1].RunLine("HSET {a}3 t red,red,red n 3");
+  for (int i = 0; i < 9; ++i)
+    shards[1].RunLine("HSET {a}x" + std::to_string(i) + " t other,words,here");
+  const auto score = [&shards](const char* scorer, const Words& more) {
+    Words query{"FT.SEARCH", "i", "red", "NOCONTENT", "WITHSCORES",
+                "LIMIT",     "0", "1",   "SCORER",    scorer};
+    query.append_range(more);
+    return std::stod(resp::ValuesIn(InForm(shards[0], query,
+                                           {InForm(shards[0], query), InForm(shards[1], query)}))
+                         .at(2));
+  };
+  EXPECT_EQ(score("BM25STD.NORM", {}), 1);
+  EXPECT_DOUBLE_EQ(score("BM25STD.NORM", {"SORTBY", "n"}),
+                   score("BM25STD", {"SORTBY", "n"}) / score("BM25STD", {}));
 }
 
 class SearchParts : public testing::Test {

@@ -237,6 +237,9 @@ TEST_F(Search, RequestsBeyondALimitGetAnError) {
   Run({"HSET", "d:long", "t", Times(200'000, "x ")});
   Run({"HSET", "d:unfit", "t", Times(kMaxIndexedBytes / 2, "x"), "c",
        Times(kMaxIndexedBytes / 2 + 1, "x")});
+  EXPECT_PRED_FORMAT2(IsSubstring, "cannot hold the document 'd:unfit'",
+                      Ask({"FT.SEARCH", "i", "x"}));
+  EXPECT_EQ(Line("HSET d:unfit c x n many"), "(integer) 1");
   EXPECT_EQ(Count(Times(kMaxQueryDepth, "(") + "*" + Times(kMaxQueryDepth, ")")), 1);
   EXPECT_EQ(summary().failures, 1U);
   for (const auto& [query, error] : std::vector<std::pair<std::string, std::string>>{

@@ -2,12 +2,14 @@
 #include "server/node/cross_shard/search_fan_out.h"
 
 #include <algorithm>
+#include <array>
 #include <limits>
 #include <memory>
 #include <utility>
 
 #include "resp/reply_reader.h"
 #include "server/config/limits.h"
+#include "store/command/opcode.h"
 #include "store/search/shards.h"
 
 namespace kvorum::server {
@@ -20,6 +22,17 @@ constexpr Micros kLongestRepeatUs = 200'000;
 resp::ReplyView ReplyOfInner(const Session& inner) {
   constexpr std::string_view kEvicted = "-OOM the shards' results do not fit into this node\r\n";
   return resp::ReplyView(inner.killed() ? kEvicted : inner.output);
+}
+
+// All shards must read a query alike, also while a change of the setting spreads. A DIALECT of the
+// client comes later, and so counts.
+void AddDefaultDialect(const store::Settings& settings, OwnedRequest& request) {
+  using enum store::Opcode;
+  const int64_t dialect = settings.Get(store::Setting::kSearchDefaultDialect);
+  if (dialect != 1 &&
+      std::ranges::contains(std::array{kFtSearchPart, kFtAggregatePart, kFtSpellcheckPart},
+                            request.form))
+    request.argv.insert(request.argv.begin() + 3, {"DIALECT", std::to_string(dialect)});
 }
 
 Wait::Answer ReplyWithError(resp::Reply& reply, std::string_view error) {
@@ -308,6 +321,7 @@ Verdict SearchFanOut::Run(Session& session, const Request& request, const store:
     await_read(std::make_shared<CursorLookup>(*this, session, std::move(owned)));
   } else if (spread == Spread::kQuery) {
     owned.form = store::search::PartFormOf(row);
+    AddDefaultDialect(around_.machine().settings(), owned);
     await_read(std::make_shared<Query>(*this, session, std::move(owned)));
   } else {
     const auto deletion = std::make_shared<Deletion>(*this, session, std::move(owned), row);

@@ -129,6 +129,7 @@ struct SlotGate::Actions {
 
   Outcome operator()(route::Local /*route*/) const {
     if (HasWatchesOutside(gate.groups_.branch())) return Abort();
+    if (IsTooNewDefinition()) return RefuseForLevel(store::kWiderSearchLevel);
     if (!IsBroadcast()) return std::nullopt;
     return gate.ways_.broadcast.Run(session, request, row, /*elsewhere=*/false);
   }
@@ -145,6 +146,7 @@ struct SlotGate::Actions {
   }
   Outcome operator()(route::Relay to) const {
     if (HasWatchesOutside(to.shard)) return Abort();
+    if (IsTooNewDefinition()) return RefuseForLevel(store::kWiderSearchLevel);
     const store::GroupRecord& shard = gate.groups_.all_records().at(to.shard);
     if (shard.retired) return gate.router_.Refuse(session, request, kClusterDown);
     const std::optional<NodeId> host = gate.ways_.relay.HostFor(shard);
@@ -168,12 +170,8 @@ struct SlotGate::Actions {
   Outcome operator()(route::AllShards /*route*/) const { return Spread(/*by_shard=*/true); }
   Outcome operator()(route::Search /*route*/) const {
     // An older release would close the link at the opcode of a part.
-    const std::string error = gate.groups_.LevelRefusal(row.level);
-    if (error.empty()) return gate.ways_.search.Run(session, request, row);
-    if (!gate.around_.member().KnowsFeatureLevel())
-      return gate.router_.AwaitEntry(session, request);
-    if (gate.ownership_.ForAllShards() == Coverage::kUnknown) return Park({ParkCause::Kind::kSlot});
-    return gate.router_.Refuse(session, request, error);
+    if (!gate.groups_.LevelRefusal(row.level).empty()) return RefuseForLevel(row.level);
+    return gate.ways_.search.Run(session, request, row);
   }
   Outcome operator()(route::ReturnToSender /*route*/) const {
     if (IsBoundToTerm(session.source)) {
@@ -189,6 +187,23 @@ struct SlotGate::Actions {
     return Verdict::kDone;
   }
 
+  // The definition would reach a shard that cannot read it.
+  [[nodiscard]] bool IsTooNewDefinition() const {
+    if (!gate.ownership_.IsSharded() || !session.authenticated) return false;
+    bool has_synonyms = row.opcode == store::Opcode::kFtSynupdate;
+    if (&row == &store::ExecRow()) {
+      store::ForEachCommandIn(row, request.argv, [&](const store::CommandRow& step, store::Argv) {
+        has_synonyms |= step.opcode == store::Opcode::kFtSynupdate;
+      });
+    }
+    return has_synonyms && !gate.groups_.LevelRefusal(store::kWiderSearchLevel).empty();
+  }
+  [[nodiscard]] Outcome RefuseForLevel(store::FeatureLevel level) const {
+    if (!gate.around_.member().KnowsFeatureLevel())
+      return gate.router_.AwaitEntry(session, request);
+    if (gate.ownership_.ForAllShards() == Coverage::kUnknown) return Park({ParkCause::Kind::kSlot});
+    return gate.router_.Refuse(session, request, gate.groups_.LevelRefusal(level));
+  }
   [[nodiscard]] bool IsBroadcast() const {
     return !gate.groups_.records().empty() && !gate.ownership_.IsLastShard() &&
            session.authenticated && gate.ways_.broadcast.IsFor(session, request, row);
