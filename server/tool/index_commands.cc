@@ -2,10 +2,13 @@
 #include "server/tool/index_commands.h"
 
 #include <algorithm>
+#include <iostream>
+#include <span>
 #include <string>
 
 #include "resp/format.h"
 #include "resp/reply_reader.h"
+#include "store/search/status.h"
 
 namespace kvorum::server {
 namespace {
@@ -66,6 +69,29 @@ void AddField(resp::ReplyView attribute, Command& command) {
   }
 }
 
+// The FT.SYNUPDATEs that a reply of FT.SYNDUMP describes.
+void AddSynonyms(const std::string& name, resp::ReplyView dump, std::vector<Command>& commands) {
+  std::map<std::string, std::set<std::string>> groups;
+  const std::vector<resp::ReplyView> all = dump.Elements();
+  for (size_t i = 0; i + 1 < all.size(); i += 2) {
+    for (const std::string& group : resp::ValuesIn(all[i + 1].bytes()))
+      groups[group].emplace(all[i].Text());
+  }
+  for (const auto& [group, terms] : groups) {
+    commands.push_back({"FT.SYNUPDATE", name, group, "SKIPINITIALSCAN"});
+    commands.back().append_range(terms);
+  }
+}
+
+// A query waits for its index, and fails if the node has no memory for it.
+Status AwaitIndex(RoutedClient& target, const std::string& name) {
+  for (;;) {
+    const Status status =
+        target.Demand(0, {{"FT.SEARCH", name, "*", "LIMIT", "0", "0", "TIMEOUT", "1000"}}).status();
+    if (!status.message().ends_with("exceeded its TIMEOUT")) return status;
+  }
+}
+
 }  // namespace
 
 Command CommandOfInfo(const std::string& name, resp::ReplyView info) {
@@ -75,8 +101,12 @@ Command CommandOfInfo(const std::string& name, resp::ReplyView info) {
   // Kvorum refuses some of these, which is better than an index with other content.
   for (const auto& [field, word] :
        {std::pair("default_language", "LANGUAGE"), std::pair("default_score", "SCORE"),
-        std::pair("filter", "FILTER")}) {
-    if (const std::string_view value = definition.Field(field); !value.empty())
+        std::pair("filter", "FILTER"), std::pair("language_field", "LANGUAGE_FIELD"),
+        std::pair("score_field", "SCORE_FIELD"), std::pair("payload_field", "PAYLOAD_FIELD")}) {
+    // Older versions show these names where the definition has none.
+    constexpr std::string_view kUnset[] = {"", "__language", "__score", "__payload"};
+    if (const std::string_view value = definition.Field(field);
+        !std::ranges::contains(kUnset, value))
       command.insert(command.end(), {word, std::string(value)});
   }
   if (const resp::ReplyView words = EntryOf(info, "stopwords_list"); !words.bytes().empty())
@@ -97,16 +127,89 @@ void PrintIndexCommands(std::ostream& out, std::string_view heading,
   }
 }
 
-std::vector<Command> IndexCommandsOf(RoutedClient& server) {
-  std::vector<Command> commands;
-  const auto names = server.Demand(0, {{"FT._LIST"}});
-  if (!names.ok()) return commands;
-  for (const std::string& name : names.value()) {
-    const auto info = server.Pipeline(0, {{"FT.INFO", name}});
-    commands.push_back(CommandOfInfo(
-        name, resp::ReplyView(info.ok() ? std::string_view(info.value().front()) : "")));
+Status IndexMigration::Refuse(const std::string& why) {
+  if (!forced_) return {StatusCode::kCorrupt, why + ". To migrate without it, add --force"};
+  if (warnings_.insert(why).second) std::cerr << "warning: " << why << '\n';
+  return Status::Ok();
+}
+
+Status IndexMigration::Read(RoutedClient& source) {
+  wanted_.clear();
+  const auto list = source.Pipeline(0, {{"FT._LIST"}});
+  if (!list.ok()) return list.status();
+  const resp::ReplyView names(list.value().front());
+  if (names.Text().starts_with("NOPERM"))
+    return Refuse("cannot read the list of search indexes: " + std::string(names.Text()));
+  if (names.IsError()) return Status::Ok();  // it has no search
+  for (const Command& question : {Command{"CONFIG", "GET", "search-default-dialect"},
+                                  Command{"FT.CONFIG", "GET", "DEFAULT_DIALECT"}}) {
+    if (const auto answer = source.Demand(0, {question}); answer.ok() && answer.value().size() == 2)
+      dialect_ = answer.value().back();
   }
-  return commands;
+  for (const std::string& name : resp::ValuesIn(names.bytes())) {
+    const auto replies = source.Pipeline(0, {{"FT.INFO", name}, {"FT.SYNDUMP", name}});
+    if (!replies.ok()) return replies.status();
+    const resp::ReplyView info(replies.value()[0]);
+    const resp::ReplyView synonyms(replies.value()[1]);
+    std::vector<Command> commands{CommandOfInfo(name, info)};
+    AddSynonyms(name, synonyms, commands);
+    std::string fault = store::search::FaultOfDefinition(std::span(commands.front()).subspan(2));
+    if (synonyms.Text().starts_with("NOPERM")) fault = synonyms.Text();
+    if (info.IsError()) fault = info.Text();
+    if (fault.empty()) {
+      wanted_[name] = std::move(commands);
+    } else if (Status status =
+                   Refuse("the search index " + QuotedForCli(name) + " cannot follow: " + fault);
+               !status.ok()) {
+      return status;
+    }
+  }
+  return Status::Ok();
+}
+
+Status IndexMigration::Define(RoutedClient& target) {
+  if (wanted_.empty() && defined_.empty()) return Status::Ok();
+  const auto present = target.Demand(0, {{"FT._LIST"}});
+  if (!present.ok()) return present.status();
+  const ByName before = std::exchange(defined_, {});
+  for (const std::string& name : present.value()) {
+    if (before.contains(name) && wanted_.contains(name) && before.at(name) == wanted_.at(name)) {
+      defined_[name] = before.at(name);
+    } else if (before.contains(name) || wanted_.contains(name)) {
+      if (const auto done = target.Demand(0, {{"FT.DROPINDEX", name}}); !done.ok())
+        return done.status();
+    }
+  }
+  for (const auto& [name, commands] : wanted_) {
+    Status status = defined_.contains(name) ? Status::Ok() : target.Demand(0, commands).status();
+    if (status.ok() && dialect_ != "1")
+      status = target.Demand(0, {{"CONFIG", "SET", "search-default-dialect", dialect_}}).status();
+    if (status.message().starts_with("READONLY"))
+      status = {StatusCode::kInvalid, "ERR that needs feature level 14: finalize Kvorum's upgrade"};
+    if (status.ok()) {
+      defined_[name] = commands;
+      status = AwaitIndex(target, name);
+    }
+    const auto begins = [&status](const char* code) { return status.message().starts_with(code); };
+    if (begins("ERR") || begins("OOM") || begins("NOPERM"))
+      status =
+          Refuse("the search index " + QuotedForCli(name) + " cannot follow: " + status.message());
+    if (!status.ok()) return status;
+  }
+  return Status::Ok();
+}
+
+Status IndexMigration::Verify(RoutedClient& source, RoutedClient& target) {
+  const ByName before = wanted_;
+  if (Status status = Read(source); !status.ok() || (wanted_.empty() && before.empty()))
+    return status;
+  const auto present = target.Demand(0, {{"FT._LIST"}});
+  if (!present.ok()) return present.status();
+  const auto is_present = [&present](const auto& index) {
+    return std::ranges::contains(present.value(), index.first);
+  };
+  if (wanted_ == before && std::ranges::all_of(defined_, is_present)) return Status::Ok();
+  return {StatusCode::kBusy, "the search indexes have changed: run this again"};
 }
 
 }  // namespace kvorum::server

@@ -80,23 +80,33 @@ class Migration {
         !status.ok())
       return status;
     if (Status status = PermissionFrom(target_.Infos().status()); !status.ok()) return status;
-    WarnOfMissingFeatures(source_.At(source_.servers().front()), target_.any());
-    indexes_ = IndexCommandsOf(source_.At(source_.servers().front()));
-    PrintIndexCommands(std::cerr,
-                       "warning: search indexes and their aliases are not migrated. Queries fail "
-                       "until you send these commands to Kvorum, after the cutover:",
-                       indexes_);
+    WarnOfMissingFeatures(AtSource(), target_.any());
+    if (Status status = indexes_.Read(AtSource()); !status.ok()) return status;
 
     std::cout << "2. Replicating; clients keep using Redis" << std::endl;
     Status status = Replicate();
     if (status.ok()) status = InSync([this] { return CompareValues(); });
+    if (status.ok()) status = InSync([this] { return DefineIndexes(); });
+    if (status.ok() && indexes_.size() > 0) {
+      std::cout << "Search indexes defined and built: " << indexes_.size()
+                << ". Redis does not list their aliases, so add those with FT.ALIASADD."
+                << std::endl;
+    }
     if (status.ok()) status = CheckMemory();
     if (status.ok()) status = Confirm();
-    if (status.ok()) status = InSync([] { return Status::Ok(); });
+    if (status.ok()) status = InSync([this] { return DefineIndexes(); });
     return status.ok() ? CutOver() : status;
   }
 
  private:
+  RoutedClient& AtSource() { return source_.At(source_.servers().front()); }
+
+  // A resync drops the definitions.
+  Status DefineIndexes() {
+    const Status status = indexes_.Read(AtSource());
+    return status.ok() ? indexes_.Define(target_.any()) : status;
+  }
+
   Status CheckMasters() {
     FunctionComparison functions;
     for (const MigrationEnd::Server& master : source_.servers()) {
@@ -242,7 +252,6 @@ class Migration {
 
   [[nodiscard]] Status Confirm() const {
     if (confirmed_) return Status::Ok();
-    if (!indexes_.empty()) std::cerr << "The search indexes above must be defined again. ";
     std::cerr << "Kvorum is in sync with Redis. Pause writes on Redis and cut over now? (yes/no) ";
     std::string answer;
     std::cin >> answer;
@@ -279,6 +288,7 @@ class Migration {
     if (status.ok()) status = CatchUp(kPausedPatience);
     if (status.ok()) status = CompareCounts();
     if (status.ok()) status = comparison_->Finish();
+    if (status.ok()) status = indexes_.Verify(AtSource(), target_.any());
     if (status.ok() && from_cluster_) status = CheckMasters();
     // A replica that has taken over is not paused.
     if (status.ok()) status = CatchUp(kPausedPatience);
@@ -303,7 +313,6 @@ class Migration {
                   ". Redis is still paused: send REPLICAOF NO ONE to Kvorum again"};
     }
     std::cout << "Done. Point your clients to Kvorum. Writes on Redis stay paused for 24 hours.\n";
-    PrintIndexCommands(std::cout, "First define the search indexes on Kvorum:", indexes_);
     return Status::Ok();
   }
 
@@ -312,11 +321,11 @@ class Migration {
   bool from_cluster_ = false;
   steady_clock::time_point worked_at_;
   std::optional<ValueComparison> comparison_;
-  std::vector<Command> indexes_;
   NodeAddress from_;
   uint64_t keys_to_compare_;
   bool confirmed_;
   bool forced_;
+  IndexMigration indexes_{forced_};
 };
 
 }  // namespace
