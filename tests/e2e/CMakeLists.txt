@@ -47,6 +47,7 @@ kvorum_e2e(sharded_upgrade_test upgrade_test WITH ${SERVER})
 kvorum_e2e(cluster_import_test hardening_test slot_migration_test WITH ${SERVER})
 kvorum_e2e(cluster_jobs_test restore_model_test tool_connections_test WITH ${SERVER})
 kvorum_e2e(mixed_expiry_test module_samples_test modules_test WITH ${SERVER})
+kvorum_e2e(search_migration_test search_oracle_test WITH ${SERVER})
 kvorum_e2e(search_samples_test search_shards_test search_test WITH ${SERVER})
 kvorum_e2e(mixed_startup_test rejoin_test released_data_test released_scripts_test WITH ${SERVER})
 # This test grows with each release.
