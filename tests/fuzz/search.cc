@@ -36,7 +36,8 @@ class Searcher final : private store::ReplySink {
           "FT.CREATE|j|ON|JSON|PREFIX|1|j|SCHEMA|$.t|AS|t|TEXT|$..c|AS|c|TAG|$.n|AS|n|NUMERIC|$.v|"
           "AS|v|VECTOR|FLAT|6|TYPE|FLOAT16|DIM|1|DISTANCE_METRIC|IP",
           "HSET|h1|t|red apples run|c|a,b|n|1|g|1,2|v|ab", "HSET|h2|t|Ärger red red|n|-inf|v|zA",
-          "HSET|h3|t||c|b", R"(JSON.SET|j1|$|{"t":["red","pear"],"c":true,"n":[1,2],"v":[0.5]})",
+          "FT.SYNUPDATE|h|g|red|apple pie", "HSET|h3|t||c|b",
+          R"(JSON.SET|j1|$|{"t":["red","pear"],"c":true,"n":[1,2],"v":[0.5]})",
           R"(JSON.SET|j2|$|{"t":null,"o":{"c":["a"]},"n":3})"})
       KV_CHECK(!Run(Joined({}, line, '|')).starts_with('-'));
   }
@@ -86,7 +87,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const auto with_input = [input](Request request) {
     return Joined(std::move(request), input, '\n');
   };
-  switch (data[0] / 2 % 6) {
+  switch (data[0] / 2 % 10) {
     case 0:
       for (const std::string_view dialect : {"1", "3"})
         searcher.Ask(
@@ -106,6 +107,27 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
       if (searcher.Run(with_input({"FT.CREATE", "x"})).starts_with('-')) break;
       searcher.Ask({"FT.SEARCH", "x", "~red"});
       searcher.Run({"FT.INFO", "x"});
+      searcher.Run({"FT.DROPINDEX", "x"});
+      break;
+    case 6:
+      searcher.Ask(with_input({"FT.HYBRID", index}));
+      searcher.Ask(with_input({"FT.HYBRID", index, "SEARCH", "red", "VSIM", "@v", "ab"}));
+      break;
+    case 7:
+      for (const std::string_view name : {"FT.SPELLCHECK", "FT.EXPLAIN"})
+        searcher.Ask(with_input({name, index}));
+      break;
+    case 8:
+      searcher.Run({"HSET", "h9", "t", input});
+      searcher.Ask({"FT.SEARCH", "h", "~*e* ~$p", "SUMMARIZE", "LEN", "2", "HIGHLIGHT", "SCORER",
+                    "TFIDF", "WITHSCORES", "PARAMS", "2", "p", input});
+      searcher.Run({"DEL", "h9"});
+      break;
+    case 9:
+      searcher.Run({"FT.CREATE", "x", "SCHEMA", "t", "TEXT"});
+      searcher.Run(with_input({"FT.SYNUPDATE", "x", "g", "red"}));
+      searcher.Ask({"FT.SEARCH", "x", "red"});
+      searcher.Run({"FT.SYNDUMP", "x"});
       searcher.Run({"FT.DROPINDEX", "x"});
       break;
     default:

@@ -131,6 +131,7 @@ void SearchTwin::Define() {
                ' '),
          AnyPort());
   Change({"FT.ALIASUPDATE", "a", "i"}, AnyPort());
+  Change({"FT.SYNUPDATE", "i", "fruit", "pear", "w7"}, AnyPort());
 }
 
 void SearchTwin::WriteSomething() {
@@ -172,6 +173,7 @@ SearchTwin::Words SearchTwin::DrawQuery() {
   const std::string index = one_of({"i", "i", "a"});
   if (rng.OneIn(1, 10)) return {"FT.INFO", index};
   if (rng.OneIn(1, 10)) return {"FT.TAGVALS", index, one_of({"c", "c", "m"})};
+  if (rng.OneIn(1, 12)) return {"FT.SPELLCHECK", index, draw_.Word() + "x " + draw_.Word()};
   const Point centre = draw_.Vector();
   std::string text = rng.OneIn(1, 3) ? "*" : draw_.Query(centre, 2).text;
   const bool is_knn = rng.OneIn(1, 3);
@@ -186,14 +188,17 @@ SearchTwin::Words SearchTwin::DrawQuery() {
     words[0] = "FT.AGGREGATE";
     add({"LOAD 2 @__key @n", "LOAD *", "LOAD 1 @__key SORTBY 2 @n DESC",
          "APPLY @n/7 AS x GROUPBY 1 @c REDUCE SUM 1 @x REDUCE FIRST_VALUE 1 @t REDUCE TOLIST 1 @n",
-         "GROUPBY 0 REDUCE COUNT 0 REDUCE COUNT_DISTINCT 1 @n", "LOAD 1 @u FILTER @n>5"});
+         "APPLY split(@c) AS x GROUPBY 1 @x REDUCE QUANTILE 2 @n 0.5 REDUCE STDDEV 1 @n",
+         "APPLY matched_terms() AS x", "GROUPBY 0 REDUCE COUNT 0 REDUCE COUNT_DISTINCT 1 @n",
+         "LOAD 1 @u FILTER @n>5"});
     add({"", limit});
     add({"", "WITHCURSOR COUNT 20"});
     return words;
   }
   add({"", "SORTBY n", "SORTBY n DESC", "SORTBY c", "SORTBY t DESC", is_knn ? "SORTBY d" : "",
        is_knn ? "SORTBY d DESC" : ""});
-  add({"", "NOCONTENT", "RETURN 2 n c", "WITHSCORES"});
+  add({"", "NOCONTENT", "RETURN 2 n c", "WITHSCORES", "WITHSCORES SCORER BM25STD.NORM",
+       "HIGHLIGHT"});
   add({"", limit, limit, "LIMIT 0 1000"});
   return words;
 }

@@ -7,7 +7,15 @@ from redisvl.extensions.cache.llm import SemanticCache
 from redisvl.extensions.message_history import SemanticMessageHistory
 from redisvl.extensions.router import Route, SemanticRouter
 from redisvl.index import SearchIndex
-from redisvl.query import AggregationQuery, CountQuery, FilterQuery, TextQuery, VectorQuery, VectorRangeQuery
+from redisvl.query import (
+    AggregationQuery,
+    CountQuery,
+    FilterQuery,
+    HybridQuery,
+    TextQuery,
+    VectorQuery,
+    VectorRangeQuery,
+)
 from redisvl.query.filter import Num, Tag, Text
 from redisvl.redis.utils import array_to_buffer
 from redisvl.utils.vectorize import CustomVectorizer
@@ -70,6 +78,11 @@ def check_notes(numbers: range) -> None:
     rows = index.query(FilterQuery(chosen, ["number"], num_results=7).sort_by("number", asc=False))
     expect("stem and negation", [int(row["number"]) for row in rows],
            [n for n in reversed(numbers) if colour(n) != "red"][:7])
+
+    # Only the last note has both its animal and its own vector.
+    hybrid = HybridQuery(animal(last), "text", embed(sentence(last)), "vector", combination_method="LINEAR",
+                         linear_alpha=0.001, return_fields=["number"], stopwords=None)
+    expect("hybrid", int(index.query(hybrid)[0]["number"]), last)
 
     totals = AggregationQuery("*").group_by("@colour", reducers.count().alias("count"),
                                             reducers.sum("@number").alias("sum")).sort_by("@colour")
