@@ -120,7 +120,8 @@ void FtSynupdate(Call& call) {
   group.append_range(old->subspan(1));
   for (const std::string_view term : terms) {
     if (!known.insert(term).second) continue;
-    if ((bytes += term.size() + 1) > kMaxSynonymBytes)
+    bytes += term.size() + 1;
+    if (bytes > kMaxSynonymBytes)
       return call.reply.Error("ERR an index has at most " + std::to_string(kMaxSynonymBytes) +
                               " bytes of synonyms");
     group.emplace_back(term);

@@ -32,8 +32,8 @@ class Explanation {
   }
 
   void Line(const std::string& text) {
-    if (slice_.HasRoomFor(bytes_ += 2 * (sizeof(text) + 2 * depth_ + text.size())))
-      lines_.push_back(std::string(2 * depth_, ' ') + text);
+    bytes_ += 2 * (sizeof(std::string) + 2 * depth_ + text.size());
+    if (slice_.HasRoomFor(bytes_)) lines_.push_back(std::string(2 * depth_, ' ') + text);
   }
   void Open(const std::string& text) {
     Line(text);

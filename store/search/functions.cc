@@ -51,7 +51,8 @@ Value CountContained(Operands arguments, Slice& slice) {
   while (const void* const found = memmem(rest.data(), rest.size(), wanted.data(), wanted.size())) {
     rest = {static_cast<const char*>(found) + 1, rest.data() + rest.size()};
     ++count;
-    if (!slice.Allows(work += 10 + std::ssize(wanted))) break;
+    work += 10 + std::ssize(wanted);
+    if (!slice.Allows(work)) break;
   }
   slice.work += work;
   return OfCount(count);
@@ -67,7 +68,9 @@ Value Formatted(Operands arguments, Slice& slice) {
   std::string text;
   size_t next = 1;
   for (size_t i = 0; i < format.size(); ++i) {
-    if (format[i] != '%' || format[++i] == '%') {
+    const bool is_plain = format[i] != '%';
+    if (!is_plain) ++i;
+    if (is_plain || format[i] == '%') {
       text += format[i];
     } else if (format[i] == 's' && next < arguments.size()) {
       const Value& value = arguments[next++];

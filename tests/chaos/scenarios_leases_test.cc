@@ -6,7 +6,7 @@
 namespace kvorum::chaos {
 namespace {
 
-const std::vector<std::string> kByLease = {"--read-mode", "lease"};
+std::vector<std::string> ByLease() { return {"--read-mode", "lease"}; }
 
 class Leases : public Scenario {
  protected:
@@ -34,7 +34,7 @@ TEST_F(Leases, Scenario84_WallClocksJumpAndStrobe) {
 }
 
 TEST_F(Leases, Scenario101_AFollowerForgetsItsPromiseWithItsMemory) {
-  Start(3, kByLease);
+  Start(3, ByLease());
   BeginLoad(12, 1);
   for (int round = 0; round < 3; ++round) {
     Progress(60);
@@ -53,7 +53,7 @@ TEST_F(Leases, Scenario101_AFollowerForgetsItsPromiseWithItsMemory) {
 
 // The old leader lives, and its clients reach it. Its reads must stay right.
 TEST_F(Leases, Scenario102_LinksToALivingLeaderAreRefused) {
-  Start(3, kByLease);
+  Start(3, ByLease());
   BeginLoad(12, 1);
   for (int round = 0; round < 3; ++round) {
     Progress(80);
@@ -70,7 +70,7 @@ TEST_F(Leases, Scenario102_LinksToALivingLeaderAreRefused) {
 }
 
 TEST_F(Leases, Scenario103_OneFollowerAloneSeesEvidence) {
-  StartSteady(3, kByLease);
+  StartSteady(3, ByLease());
   BeginLoad();
   const int leader = Leader();
   const uint64_t term = Term(leader);
@@ -83,7 +83,7 @@ TEST_F(Leases, Scenario103_OneFollowerAloneSeesEvidence) {
 }
 
 TEST_F(Leases, Scenario104_BothFollowersSeeEvidenceAtOnce) {
-  Start(3, kByLease);
+  Start(3, ByLease());
   BeginLoad();
   for (int round = 0; round < 3; ++round) {
     const int leader = Leader();
@@ -97,7 +97,7 @@ TEST_F(Leases, Scenario104_BothFollowersSeeEvidenceAtOnce) {
 }
 
 TEST_F(Leases, Scenario105_LeadershipIsHandedOnWithReadsInFlight) {
-  Start(3, kByLease);
+  Start(3, ByLease());
   BeginLoad(12, 1);
   for (int round = 0; round < 4; ++round) {
     Progress(60);
@@ -109,7 +109,7 @@ TEST_F(Leases, Scenario105_LeadershipIsHandedOnWithReadsInFlight) {
 }
 
 TEST_F(Leases, Scenario106_EveryLeaseLapsesAndNothingElseHappens) {
-  StartSteady(3, kByLease);
+  StartSteady(3, ByLease());
   BeginLoad(10, 1);
   const int leader = Leader();
   const uint64_t term = Term(leader);
@@ -127,7 +127,7 @@ TEST_F(Leases, Scenario106_EveryLeaseLapsesAndNothingElseHappens) {
 }
 
 TEST_F(Leases, Scenario107_ClocksDisagreeAboutHowMuchTimeHasPassed) {
-  Start(3, kByLease);
+  Start(3, ByLease());
   BeginLoad(10, 1);
   Progress(50);
   const int leader = Leader();

@@ -66,12 +66,13 @@ class Comparison:
         return all(self.same_row(row, by_key[row["__key"]]) for row in recorded if row.get("__key") in by_key)
 
     def agrees(self, reply):
-        (count, recorded), (our_count, ours) = (rows_of(self.case["command"], one) for one in (self.case["reply"], reply))
+        count, recorded = rows_of(self.case["command"], self.case["reply"])
+        our_count, ours = rows_of(self.case["command"], reply)
         if count != our_count or len(recorded) != len(ours):
             return False
         order = self.case.get("order", [])
         if order == "all":
-            return all(map(self.same_row, recorded, ours))
+            return all(map(self.same_row, recorded, ours, strict=True))
         rows = list(zip(recorded, ours, strict=True))
         if not all(self.same_value(theirs.get(name), mine.get(name)) for theirs, mine in rows for name in order):
             return False

@@ -207,7 +207,7 @@ TEST_F(SearchMeaning, RepeatedWorkOnOneLargeValueIsBounded) {
   std::string nested = "@t";
   Words search{"FT.SEARCH", "i", "*", "SUMMARIZE", "RETURN", "120"};
   for (int i = 0; i < 40; ++i) {
-    nested = "upper(" + nested + ")";
+    nested.insert(0, "upper(").push_back(')');
     search.insert(search.end(), {"t", "AS", std::to_string(i)});
   }
   EXPECT_EQ(Rows("FILTER " + nested), "error");

@@ -38,7 +38,7 @@ inline std::vector<std::string> Split(const std::string& text, char separator) {
 
 inline constexpr const char* kSeparators[] = {" ", "-", "’", "\u00a0", " — "};
 // These are synonyms.
-inline const std::vector<std::string> kFruit = {"pear", "w7"};
+inline constexpr const char* kFruit[] = {"pear", "w7"};
 
 // With the stop word.
 inline std::vector<std::string> WordsOf(const std::string& text) {
