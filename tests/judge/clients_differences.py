@@ -15,7 +15,7 @@ PHRASES = {
     "order of beginning": (CONSISTENCY, "two clients begin within the time of one write"),
     "stale read": (CONSISTENCY, "so reads can be stale, even right after the client's own write"),
     "late invalidation": ("guarantees.md", "Invalidations of a client-side cache are asynchronous."),
-    "expired key": ("guarantees.md", "can still return or count a key for about 100 ms after it has expired"),
+    "expired key": ("guarantees.md", "can still count a key for about 100 ms after it has expired"),
     "retry": ("guarantees.md", "`TRYAGAIN`, `LOADING`) only if the command was not executed"),
     "tracked script": (COMMANDS, "For a script, tracks the keys that it reads, not the keys that it declares."),
     "cached estimate": (COMMANDS, "Does not cache the estimate in the value"),

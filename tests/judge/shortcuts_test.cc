@@ -104,7 +104,7 @@ class ShortcutRun {
 };
 
 TEST(Shortcuts, TheManualNamesTheToleratedDifferences) {
-  EXPECT_TRUE(ManualSays("guarantees.md", "can still return or count a key for about 100 ms"));
+  EXPECT_TRUE(ManualSays("guarantees.md", "can still count a key for about 100 ms"));
   EXPECT_TRUE(ManualSays("internals/data-path.md", "for a consumer that was seen recently"));
 }
 
