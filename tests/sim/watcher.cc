@@ -12,6 +12,7 @@
 #include "replica/limits.h"
 #include "resp/format.h"
 #include "server/node/cluster/consistency_watch.h"
+#include "server/node/session/statistics.h"
 #include "store/command/families.h"
 #include "store/command/opcode.h"
 #include "store/entry/envelope.h"
