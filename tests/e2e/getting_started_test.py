@@ -57,7 +57,7 @@ class GettingStarted(unittest.TestCase):
 
     def test_the_task_pages_work_on_this_cluster(self) -> None:
         self.shell("make cluster")
-        configure, status = recipe("develop/cache.md", "Run a cache")
+        configure, _, status = recipe("develop/cache.md", "Run a cache")
         self.assertIn("leader", self.shell(f"{code_block(PAGE, 'sh')}{configure} && {status}"))
         for page in "develop/json.md", "develop/search.md":
             dialogue = re.findall(r"^> (.*)\n((?:[^>`].*\n)+)", (DOCS / page).read_text("utf-8"), re.M)
