@@ -56,4 +56,4 @@ WRITES = {
 # These replace whole values or databases, which may bring the waiters anything, or they change no key.
 NOT_DRAWN = {"FLUSHALL", "FLUSHDB", "SWAPDB", "MIGRATE", "RESTORE", "RESTORE-ASKING", "XCAPTURE", "XUNCAPTURE",
              "BF.LOADCHUNK", "FUNCTION DELETE", "FUNCTION FLUSH", "FUNCTION LOAD", "FUNCTION RESTORE",
-             "FT.ALIASADD", "FT.ALIASDEL", "FT.ALIASUPDATE", "FT.ALTER", "FT.CREATE", "FT.DROPINDEX"}
+             "FT.ALIASADD", "FT.ALIASDEL", "FT.ALIASUPDATE", "FT.ALTER", "FT.CREATE", "FT.DROPINDEX", "FT.SYNUPDATE"}
